@@ -3,6 +3,7 @@
 #include "cmd/cli/connect.h"
 #include "cmd/cli/tiered_store.h"
 
+#include "backup/bucket.h"
 #include "base/clock.h"
 #include "base/env.h"
 #include "base/mem.h"
@@ -244,14 +245,24 @@ static bool has_segment(const char *path)
 	return found;
 }
 
+static int backup_open(struct cat_backup *b, const char *dir, struct err *err)
+{
+	if (!object_is_url(dir))
+		store_env_init(&b->env, dir);
+	else if (bucket_open(&b->env, dir, err) < 0)
+		return err->code;
+	return store_open(&b->store, &b->env, dir, err);
+}
+
 /* The partitions of the last complete backup, in the newest generation of each topic. */
 static int dirs_collect_backup(struct cat *c, struct cat_dirs *dirs, const char *dir,
 			       struct err *err)
 {
-	struct store *store = &dirs->stores[dirs->store_count++];
+	struct cat_backup *backup = &dirs->backups[dirs->backup_count++];
+	const struct store *store = &backup->store;
 	const struct manifest *m = &store->manifest;
 	size_t before = dirs->count;
-	int rc = store_open(store, &dirs->env, dir, err);
+	int rc = backup_open(backup, dir, err);
 
 	if (rc < 0)
 		return rc;
@@ -276,7 +287,9 @@ static int dirs_collect_backup(struct cat *c, struct cat_dirs *dirs, const char 
 	if (dirs->count == before)
 		return err_set(err, E_NOT_FOUND, "the backup %s has no such partition", dir);
 	qsort(dirs->items + before, dirs->count - before, sizeof(*dirs->items), partition_order);
-	return 0;
+	for (size_t i = before; i < dirs->count; i++)
+		store_announce_read(store, dirs->items[i].stored);
+	return bucket_check(&backup->env, err);
 }
 
 static bool has_backup(struct object_store *objects)
@@ -284,10 +297,12 @@ static bool has_backup(struct object_store *objects)
 	struct object_info info;
 
 	return object_stat(objects, STORE_MANIFEST, &info, NULL, NULL) == 0 ||
+	       object_stat(objects, STORE_MANIFEST STORE_COPY, &info, NULL, NULL) == 0 ||
 	       object_stat(objects, STORE_CHECKPOINT, &info, NULL, NULL) == 0;
 }
 
-/* E_NOT_FOUND if nothing in the store is selected. `url` NULL: that of --broker-config. */
+/* Tiered storage, or else a backup in the bucket. E_NOT_FOUND if nothing there is selected. `url`
+ * NULL: that of --broker-config. */
 static int dirs_collect_tiered(struct cat *c, struct cat_dirs *dirs, const char *url,
 			       struct err *err)
 {
@@ -302,15 +317,19 @@ static int dirs_collect_tiered(struct cat *c, struct cat_dirs *dirs, const char 
 	if (rc < 0 || dirs->count > before || c->problem < 0)
 		return rc;
 	url = object_store_url(store->objects);
-	if (has_backup(store->objects))
-		return err_set(err, E_NOT_FOUND,
-			       "%s is a backup, not tiered storage: copy it into a directory and "
-			       "name that, or use kavka restore",
-			       url);
+	if (has_backup(store->objects)) {
+		if (c->args->broker_config || c->args->topic_id)
+			return err_set(err, E_NOT_FOUND,
+				       "%s is a backup, and --broker-config and --topic-id are for "
+				       "tiered storage",
+				       url);
+		return dirs_collect_backup(c, dirs, url, err);
+	}
 	if (c->args->topics.count > 0 || c->args->partition >= 0 || c->args->topic_id)
 		return err_set(err, E_NOT_FOUND, "%s has no uploaded segment of such a partition",
 			       url);
-	return err_set(err, E_NOT_FOUND, "%s has no tiered topic (is the prefix right?)", url);
+	return err_set(err, E_NOT_FOUND, "%s has no tiered topic or backup (is the prefix right?)",
+		       url);
 }
 
 static bool is_tiered_dir(const char *path, struct arena *a)
@@ -336,6 +355,7 @@ static int dirs_collect(struct cat *c, struct cat_dirs *dirs, const char *word, 
 	struct dirent *entry;
 	bool has_partition = false;
 	char real[PATH_MAX];
+	struct env env;
 	DIR *dir;
 
 	if (object_is_url(word) || c->args->broker_config || c->args->topic_id)
@@ -343,7 +363,8 @@ static int dirs_collect(struct cat *c, struct cat_dirs *dirs, const char *word, 
 	while (len > 1 && word[len - 1] == '/')
 		len--;
 	word = arena_strndup(a, word, len);
-	if (store_exists(&dirs->env, word))
+	store_env_init(&env, word);
+	if (store_exists(&env, word))
 		return dirs_collect_backup(c, dirs, word, err);
 	/* The name counts, also of "." */
 	if (realpath(word, real) && partition_name(a, arena_strdup(a, real), false, &p) &&
@@ -457,8 +478,7 @@ static int cat_all(struct cat *c)
 	const char *warning;
 	int code = EXIT_OK;
 
-	store_env_init(&dirs.env, "");
-	dirs.stores = arena_array(&c->run->arena, c->run->word_count, sizeof(*dirs.stores));
+	dirs.backups = arena_array(&c->run->arena, c->run->word_count, sizeof(*dirs.backups));
 	dirs.tiered =
 		arena_array(&c->run->arena, c->run->word_count + 1, sizeof(struct tiered_store *));
 	if (c->run->word_count == 0 && dirs_collect_tiered(c, &dirs, NULL, &err) < 0)
@@ -475,8 +495,10 @@ static int cat_all(struct cat *c)
 		else
 			cat_partition(c, &dirs.items[i]);
 	}
-	for (size_t i = 0; i < dirs.store_count; i++)
-		store_close(&dirs.stores[i]);
+	for (size_t i = 0; i < dirs.backup_count; i++) {
+		store_close(&dirs.backups[i].store);
+		bucket_close(&dirs.backups[i].env);
+	}
 	for (size_t i = 0; i < dirs.tiered_count; i++)
 		tiered_store_close(dirs.tiered[i]);
 	free(dirs.items);

@@ -56,15 +56,19 @@ struct cat_partition {
 	struct uuid topic_id;
 };
 
+struct cat_backup {
+	struct env env; /* of a directory or a bucket */
+	struct store store;
+};
+
 /* The partitions to print, and the stores that they are in. */
 struct cat_dirs {
 	struct cat_partition *items;
 	size_t count, cap;
-	struct env env;
 	/* Each has room for one per operand. */
-	struct store *stores;
+	struct cat_backup *backups;
 	struct tiered_store **tiered;
-	size_t store_count, tiered_count;
+	size_t backup_count, tiered_count;
 };
 
 /* One run. */

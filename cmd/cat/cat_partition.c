@@ -1,6 +1,7 @@
 /* The records of one partition: its segments one after the other, up to what is whole. */
 #include "cmd/cat/cat_int.h"
 
+#include "backup/bucket.h"
 #include "base/mem.h"
 #include "output/print.h"
 #include "wire/crc32c.h"
@@ -73,9 +74,12 @@ static int segments_list(struct cat_read *r, struct err *err)
 static int segment_open(const struct cat_read *r, size_t index, struct segment_file *f,
 			struct err *err)
 {
-	int rc = segment_file_open(f, r->paths[index], err);
+	if (!r->p->stored)
+		return segment_file_open(f, r->paths[index], err);
 
-	if (rc == 0 && r->p->stored)
+	int rc = segment_file_open_in(f, r->p->store->env, r->paths[index], err);
+
+	if (rc == 0)
 		f->size_bytes = f->end =
 			MIN(f->size_bytes, r->p->stored->segments[index].file.size_bytes);
 	return rc;
@@ -147,6 +151,23 @@ void cat_report(struct cat *c, const struct err *err)
 	print_error("%s: %s\n", c->run->name, err_message(err));
 }
 
+/* The file operations of a bucket fail with a bare -EIO, and so do all after them. */
+static bool has_failed_bucket(const struct cat_read *r, struct err *cause)
+{
+	return r->p->stored && bucket_check(r->p->store->env, cause) < 0;
+}
+
+static void report_segment(struct cat_read *r, const struct err *err)
+{
+	struct err cause = {0};
+
+	if (has_failed_bucket(r, &cause)) {
+		err = &cause;
+		r->is_done = true;
+	}
+	cat_report(r->c, err);
+}
+
 /* ---- A look ahead: where the log ends, and its transactions
  * -------------------------------------- */
 
@@ -182,8 +203,9 @@ static void look_ahead(struct cat_read *r)
 	const struct cat *c = r->c;
 	bool needs_end = c->is_committed || c->from.kind == PLACE_BEFORE_END ||
 			 c->until.kind == PLACE_BEFORE_END;
-	/* The end alone is in the last segment. */
-	size_t index = c->is_committed || r->path_count == 0 ? 0 : r->path_count - 1;
+	/* The end alone is in the last segment, and a backup has no transactions. */
+	bool needs_txns = c->is_committed && !r->p->stored;
+	size_t index = needs_txns || r->path_count == 0 ? 0 : r->path_count - 1;
 	struct err err = {0};
 	int64_t end;
 
@@ -347,7 +369,7 @@ void cat_read_file(struct cat_read *r, struct segment_file *f, bool is_active,
 			continue;
 		if (rc == E_SHORT || (f->pos == pos && is_active && is_preallocated(f)))
 			break;
-		cat_report(r->c, rc == -EIO && cause ? cause : &err);
+		report_segment(r, rc == -EIO && cause ? cause : &err);
 		/* A batch that has its length right can be left out; else where the next begins
 		 * cannot be known. */
 		rc = f->pos > pos ? 1 : rc;
@@ -376,7 +398,7 @@ static void read_segment(struct cat_read *r, size_t index)
 		err_set(&err, rc, "%s was removed during the run; its records are left out",
 			r->paths[index]);
 	if (rc < 0) {
-		cat_report(r->c, &err);
+		report_segment(r, &err);
 		return;
 	}
 	cat_read_file(r, &f, is_active, NULL);
@@ -402,6 +424,9 @@ void cat_partition(struct cat *c, const struct cat_partition *p)
 			     .seeks_time = c->from.kind == PLACE_TIME};
 	struct err err = {0};
 
+	/* That was reported with an earlier partition. */
+	if (has_failed_bucket(&r, NULL))
+		return;
 	if (p->stored) {
 		if (segments_list_stored(&r, &err) < 0)
 			cat_report(c, &err);
@@ -412,6 +437,8 @@ void cat_partition(struct cat *c, const struct cat_partition *p)
 	if (c->from.kind == PLACE_OFFSET)
 		r.from = c->from.value;
 	look_ahead(&r);
+	if (has_failed_bucket(&r, &err))
+		report_segment(&r, &err);
 	if (c->until.kind == PLACE_OFFSET)
 		r.end = MIN(r.end, c->until.value);
 	for (size_t i = first_segment(&r); i < r.path_count && !r.is_done; i++)
