@@ -102,11 +102,13 @@ struct uploading {
 };
 
 /* An earlier attempt at the key, or a request whose response was lost, may have left an unfinished
- * upload. A server or a policy that does not allow the search must not prevent tiering. */
-static int upload_abort_others(const struct uploading *u, const char *key, struct err *err)
+ * upload. The plugin never searches for them, so a server or a policy that does not allow it must
+ * prevent neither tiering nor deletion. */
+static int abort_uploads(struct tiered_store *store, const char *key,
+			 const struct object_watch *watch, struct err *err)
 {
 	struct err own = {0};
-	int rc = object_abort_uploads(u->store->objects, key, 0, u->watch, &own);
+	int rc = object_abort_uploads(store->objects, key, 0, watch, &own);
 
 	if (rc == E_UNREACHABLE || rc == E_INTERRUPTED)
 		return err_set(err, rc, "%s", err_message(&own));
@@ -126,7 +128,7 @@ static int upload_object(struct uploading *u, enum tiered_object object,
 	if (rc == 0)
 		rc = object_put(u->store->objects, key.text, pieces, count, u->watch, err);
 	if (rc == 0 && object_put_is_multipart(u->store->objects, len))
-		rc = upload_abort_others(u, key.text, err);
+		rc = abort_uploads(u->store, key.text, u->watch, err);
 	if (rc < 0)
 		return rc;
 	u->stored_bytes += len;
@@ -206,12 +208,11 @@ int tiered_delete(struct tiered_store *store, const struct tiered_segment *segme
 
 	if (is_incomplete)
 		rc = 0;
-	for (int object = TIERED_MANIFEST; object >= 0 && rc >= 0; object--) {
+	for (int object = TIERED_MANIFEST; object >= 0 && rc == 0; object--) {
 		rc = tiered_key_format(&key, store, segment, object, err);
 		if (rc == 0 && is_incomplete)
-			rc = object_abort_uploads(store->objects, key.text, 0, watch, err);
-		/* The plugin needs no permission to list uploads, so a policy may not grant it. */
-		if (rc >= 0 || rc == E_AUTH)
+			rc = abort_uploads(store, key.text, watch, err);
+		if (rc == 0)
 			rc = object_delete(store->objects, key.text, watch, err);
 	}
 	return rc;

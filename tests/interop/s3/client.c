@@ -5,6 +5,7 @@
  *	put KEY FILE | put-if KEY FILE VERSION | get KEY | read KEY POS LEN | stat KEY | delete KEY
  *	list PREFIX | list-level PREFIX | abort PREFIX
  *	upload TOPIC FILE LAST_OFFSET	prints the custom metadata
+ *	remove TOPIC			deletes a segment at offset 0
  *	log TOPIC | indexes TOPIC	of the topic's first segment
  *
  * SIGUSR1 interrupts the store. An error is printed as "CLASS: MESSAGE", with exit status 1. */
@@ -130,6 +131,9 @@ static int run(struct str command, char **args)
 		out_printf(&output, "%d", rc);
 	} else if (str_is(command, "upload")) {
 		rc = segment_upload(args);
+	} else if (str_is(command, "remove")) {
+		rc = tiered_delete(store, &(struct tiered_segment){.topic = str_of(key)}, NULL,
+				   &err);
 	} else {
 		rc = segment_read(key, str_is(command, "log"));
 	}
