@@ -394,9 +394,9 @@ static int dirs_collect(struct cat *c, struct cat_dirs *dirs, const char *word, 
 			       word);
 	if (dirs->count == before)
 		return err_set(err, E_NOT_FOUND,
-			       c->args->topics.count > 0 || c->args->partition >= 0
-				       ? "%s has no such partition (see kavka dump)"
-				       : "%s is not a partition directory, and contains none",
+			       has_partition ? "%s has no such partition"
+					     : "%s is not a partition directory, and contains "
+					       "none, nor a backup or uploaded segments",
 			       word);
 	qsort(dirs->items + before, dirs->count - before, sizeof(*dirs->items), partition_order);
 	return 0;

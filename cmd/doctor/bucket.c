@@ -142,8 +142,9 @@ void doctor_bucket(struct doctor *d)
 
 	if (tiered_store_from(&store, args->bucket, args->broker_config, &err) < 0) {
 		finding(d, LEVEL_FAIL, "bucket", "open",
-			"the store is s3://BUCKET/PREFIX, or a directory that exists", "%s",
-			err_message(&err));
+			"the store is s3://BUCKET/PREFIX or a directory that exists, and an S3 "
+			"server's URL goes into AWS_ENDPOINT_URL",
+			"%s", err_message(&err));
 		return;
 	}
 	finding_section(d, "bucket %s", object_store_url(store->objects));

@@ -163,11 +163,12 @@ static void topic_report(const struct uploads *u, const struct watched_topic *t,
 	}
 	if (stuck)
 		finding(u->d, LEVEL_WARN, "uploads", subject,
-			"see that broker's log, and test the store on its machine: kavka doctor "
-			"--broker-config server.properties",
+			"search that broker's log for 'cannot upload'; if the store is the cause, "
+			"run kavka doctor --broker-config FILE there, with the broker's "
+			"environment",
 			"the upload backlog of %s is stuck and fills the disk: no upload has "
-			"finished "
-			"for %" PRId64 " ms in %d partition%s, such as %d on broker %d",
+			"finished for %" PRId64 " ms in %d partition%s, such as partition %d on "
+			"broker %d",
 			size_text(a, sum.backlog_bytes), u->d->args->timeout_ms, stuck_count,
 			stuck_count == 1 ? "" : "s", stuck->index, stuck->leader_id);
 	else if (!sum.is_known)

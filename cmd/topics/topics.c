@@ -63,7 +63,7 @@ static const struct opt topics_opts[] = {
 	 .value = "2000", .help = "The maximum number of partitions per describe response."},
 	{"sizes", OPT_FLAG, AT(sizes), .flags = OPT_OWN, .needs = "list describe",
 	 .help = "Show the disk usage of the replicas across all brokers, and of tiered topics the "
-		 "remote size and the upload backlog."},
+		 "remote size and the upload backlog, which count one copy."},
 	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN, .needs = "create alter delete",
 	 .help = "Only validate or show what would be done."},
 	{"yes", OPT_FLAG, AT(yes), .flags = OPT_OWN, .needs = "delete",
