@@ -332,17 +332,22 @@ static int dirs_collect_tiered(struct cat *c, struct cat_dirs *dirs, const char 
 		       url);
 }
 
+/* Many names look like TOPIC-ID, so one of them must also have a partition. */
 static bool is_tiered_dir(const char *path, struct arena *a)
 {
 	struct tiered_store *store = NULL;
 	struct tiered_topic *topics;
-	size_t count;
+	int32_t *partitions;
+	size_t count = 0, partition_count = 0;
 	int rc = tiered_store_from(&store, path, NULL, NULL);
 
 	if (rc == 0)
 		rc = tiered_list_topics(store, STR_NULL, a, &topics, &count, NULL, NULL);
+	for (size_t i = 0; rc == 0 && i < count && partition_count == 0; i++)
+		rc = tiered_list_partitions(store, &topics[i], a, &partitions, &partition_count,
+					    NULL, NULL);
 	tiered_store_close(store);
-	return rc == 0 && count > 0;
+	return partition_count > 0;
 }
 
 /* One word of the command line: a partition's directory, one that has such, a backup, or the store
