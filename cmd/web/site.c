@@ -442,7 +442,6 @@ int site_start(struct web *w, struct err *err)
 		.connections_max = CONNECTIONS_MAX,
 		.address_connections_max = ADDRESS_CONNECTIONS_MAX,
 		.body_bytes_max = BODY_BYTES_MAX,
-		.drains_rejected = true,
 		.admit = request_admit,
 		.reject = request_reject,
 		.handle = request_handle,

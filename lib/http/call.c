@@ -11,6 +11,8 @@
 /* What jansson allocates for an empty object, or for a member. */
 #define JSON_VALUE_BYTES 256
 #define STREAM_BLOCK_BYTES (16 * 1024)
+/* A rejected request that announces a longer body is not worth waiting for. */
+#define DRAIN_BYTES_MAX (256 << 20)
 
 /* Of HTTP_BODY_MEMORY_MAX, by the calls of all servers. */
 static atomic_size_t reserved_bytes;
@@ -270,10 +272,22 @@ static struct http_call *call_new(const struct http_server *server,
 	return call;
 }
 
+/* A response that precedes the body closes the connection. A client that is still sending then gets
+ * a reset in place of the response (RFC 9112, 9.6), so its body is read and discarded first. */
+static bool call_should_drain(const struct http_call *call, uint64_t announced_bytes)
+{
+	const char *expectation = http_call_header(call, "Expect");
+
+	if (expectation && strcasecmp(expectation, "100-continue") == 0)
+		return false;
+	return announced_bytes <= DRAIN_BYTES_MAX;
+}
+
 static enum MHD_Result call_begin(struct http_call *call)
 {
 	const struct http_server_options *o = &call->server->options;
 	const char *length = http_call_header(call, "Content-Length");
+	uint64_t announced_bytes = length ? strtoull(length, NULL, 10) : 0;
 
 	if (!call_check_framing(call))
 		return call_send(call);
@@ -282,10 +296,9 @@ static enum MHD_Result call_begin(struct http_call *call)
 		call->state = arena_zalloc(&call->arena, o->state_size);
 	if (o->admit)
 		o->admit(call);
-	if (!call->status && call->body_bytes_max > 0 && length &&
-	    strtoull(length, NULL, 10) > call->body_bytes_max)
+	if (!call->status && call->body_bytes_max > 0 && announced_bytes > call->body_bytes_max)
 		body_reject_size(call);
-	if (call->status && !o->drains_rejected)
+	if (call->status && !call_should_drain(call, announced_bytes))
 		return call_send(call);
 	return MHD_YES;
 }

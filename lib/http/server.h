@@ -49,9 +49,6 @@ struct http_server_options {
 	unsigned address_connections_max; /* from one IP address; 0: no limit */
 	unsigned idle_timeout_s;          /* 0: 30 */
 	size_t body_bytes_max;            /* 0: bodies are discarded */
-	/* A rejected request is read to its end, without which a browser does not see the response.
-	 * Otherwise one that its headers disqualify is answered at once, and disconnected. */
-	bool drains_rejected;
 
 	/* Only handle() is required, and reject() if bodies are kept. */
 	void (*admit)(struct http_call *call);

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "http/server.h"
 
+#include <errno.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
@@ -75,14 +76,13 @@ static void finish(struct http_call *call UNUSED)
 	finished_count++;
 }
 
-static void start(size_t body_bytes_max, bool drains_rejected)
+static void start(size_t body_bytes_max)
 {
 	const struct http_server_options options = {
 		.listen = "0",
 		.threading = HTTP_POLLED,
 		.connections_max = 16,
 		.body_bytes_max = body_bytes_max,
-		.drains_rejected = drains_rejected,
 		.admit = admit,
 		.reject = reject,
 		.handle = handle,
@@ -119,6 +119,7 @@ static void put(int fd, const char *data, size_t len)
 			data += sent;
 			len -= (size_t)sent;
 		} else {
+			assert_int_equal(errno, EAGAIN);
 			turn();
 		}
 	}
@@ -183,7 +184,7 @@ static void expect(int fd, const char *status, const char *body)
 
 static void a_handler_gets_the_request_still_encoded(void **state UNUSED)
 {
-	start(MIB, false);
+	start(MIB);
 
 	int fd = begin(
 		"PUT /a%2Fb?a=%31&a=2 HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n"
@@ -197,14 +198,14 @@ static void a_handler_gets_the_request_still_encoded(void **state UNUSED)
 
 static void a_server_without_bodies_discards_them(void **state UNUSED)
 {
-	start(0, false);
+	start(0);
 	expect(begin("GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\nab"), " 200 ",
 	       "GET / 0.");
 }
 
 static void an_ambiguous_length_reaches_no_callback(void **state UNUSED)
 {
-	start(MIB, true);
+	start(MIB);
 	expect(begin("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\nTransfer-Encoding: "
 		     "chunked\r\n\r\n"),
 	       " 400 ", "chunked\n");
@@ -215,27 +216,36 @@ static void an_ambiguous_length_reaches_no_callback(void **state UNUSED)
 	assert_int_equal(handled_count + finished_count, 0);
 }
 
-static void a_rejection_does_not_wait_for_the_body(void **state UNUSED)
+static void a_rejection_does_not_wait_for_a_withheld_or_huge_body(void **state UNUSED)
 {
-	start(MIB, false);
-	expect(begin_post("/forbidden", 1), " 403 ", "forbidden");
-	expect(begin_post("/", MIB + 1), " 413 ", "larger than 1 MiB");
-	expect(begin_post("/small", 1025), " 413 ", "larger than 1 KiB");
+	start(MIB);
+	expect(begin("POST /forbidden HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\n"
+		     "Expect: 100-continue\r\n\r\n"),
+	       " 403 ", "forbidden");
+	expect(begin("POST /small HTTP/1.1\r\nHost: h\r\nContent-Length: 1025\r\n"
+		     "Expect: 100-Continue\r\n\r\n"),
+	       " 413 ", "larger than 1 KiB");
+	expect(begin_post("/", 1024 * MIB), " 413 ", "larger than 1 MiB");
 	stop(NULL);
 	assert_int_equal(handled_count, 0);
 	assert_int_equal(finished_count, 3);
 }
 
-static void a_drained_rejection_keeps_the_connection(void **state UNUSED)
+static void a_rejected_body_is_read_before_the_response(void **state UNUSED)
 {
+	static const char forbidden[] =
+		"POST /forbidden HTTP/1.1\r\nHost: h\r\nContent-Length: 500000\r\n\r\n";
 	static const char next[] = "GET / HTTP/1.1\r\nHost: h\r\n\r\n";
 
-	start(MIB, true);
+	start(MIB);
 
 	int fd = begin_post("/", 2 * MIB);
 
 	put_repeated(fd, ' ', 2 * MIB);
 	read_until(fd, "larger than 1 MiB");
+	put(fd, forbidden, strlen(forbidden));
+	put_repeated(fd, ' ', 500000);
+	read_until(fd, "forbidden");
 	put(fd, next, strlen(next));
 	expect(fd, " 200 ", "GET / 0.");
 	assert_int_equal(handled_count, 1);
@@ -245,7 +255,7 @@ static void a_chunked_body_is_limited_too(void **state UNUSED)
 {
 	static const char end[] = "\r\n0\r\n\r\n";
 
-	start(MIB, false);
+	start(MIB);
 
 	int fd = begin(
 		"POST /small HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n401\r\n");
@@ -257,7 +267,7 @@ static void a_chunked_body_is_limited_too(void **state UNUSED)
 
 static void json_values_count_only_outside_strings(void **state UNUSED)
 {
-	start(MIB, false);
+	start(MIB);
 
 	int fd = begin_post("/", MIB);
 
@@ -299,7 +309,7 @@ static void bodies_share_one_limit(void **state UNUSED)
 	static const char small[] = "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{}";
 	struct http_call *call;
 
-	start(HTTP_BODY_MEMORY_MAX, false);
+	start(HTTP_BODY_MEMORY_MAX);
 
 	int fd = hold(' ', HTTP_BODY_MEMORY_MAX - 1, &call);
 
@@ -313,7 +323,7 @@ static void waiting_bodies_of_one_thread_count_as_unparsed(void **state UNUSED)
 {
 	struct http_call *first, *second;
 
-	start(MIB, false);
+	start(MIB);
 
 	int first_fd = hold(',', 200000, &first);
 	int second_fd = hold(',', 200000, &second);
@@ -324,7 +334,7 @@ static void waiting_bodies_of_one_thread_count_as_unparsed(void **state UNUSED)
 
 static void a_stream_waits_until_it_is_resumed(void **state UNUSED)
 {
-	start(0, false);
+	start(0);
 	stream_text = "first";
 
 	int fd = begin("GET /stream HTTP/1.1\r\nHost: h\r\n\r\n");
@@ -356,8 +366,9 @@ int main(void)
 		cmocka_unit_test_teardown(a_handler_gets_the_request_still_encoded, stop),
 		cmocka_unit_test_teardown(a_server_without_bodies_discards_them, stop),
 		cmocka_unit_test_teardown(an_ambiguous_length_reaches_no_callback, stop),
-		cmocka_unit_test_teardown(a_rejection_does_not_wait_for_the_body, stop),
-		cmocka_unit_test_teardown(a_drained_rejection_keeps_the_connection, stop),
+		cmocka_unit_test_teardown(a_rejection_does_not_wait_for_a_withheld_or_huge_body,
+					  stop),
+		cmocka_unit_test_teardown(a_rejected_body_is_read_before_the_response, stop),
 		cmocka_unit_test_teardown(a_chunked_body_is_limited_too, stop),
 		cmocka_unit_test_teardown(json_values_count_only_outside_strings, stop),
 		cmocka_unit_test_teardown(bodies_share_one_limit, stop),
