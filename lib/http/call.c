@@ -109,6 +109,10 @@ void http_call_respond_stream(struct http_call *call, struct http_stream stream)
 		call, MHD_HTTP_OK,
 		call->server->lib.MHD_create_response_from_callback(
 			MHD_SIZE_UNKNOWN, STREAM_BLOCK_BYTES, call_read_stream, call, NULL));
+	/* libmicrohttpd 0.9.75 sends the last chunk even for HEAD, and a client would take that for
+	 * the start of the next response. */
+	if (strcmp(call->method, "HEAD") == 0)
+		http_call_add_header(call, "Connection", "close");
 }
 
 void http_call_add_header(struct http_call *call, const char *name, const char *value)

@@ -352,6 +352,13 @@ static void a_stream_waits_until_it_is_resumed(void **state UNUSED)
 	assert_true(is_stream_closed);
 }
 
+static void the_head_of_a_stream_ends_the_connection(void **state UNUSED)
+{
+	start(0);
+	expect(begin("HEAD /stream HTTP/1.1\r\nHost: h\r\n\r\n"), "Connection: close\r\n",
+	       "\r\n\r\n");
+}
+
 static void an_unusable_key_does_not_fall_back_to_plain_http(void **state UNUSED)
 {
 	const struct http_server_options options = {
@@ -374,6 +381,7 @@ int main(void)
 		cmocka_unit_test_teardown(bodies_share_one_limit, stop),
 		cmocka_unit_test_teardown(waiting_bodies_of_one_thread_count_as_unparsed, stop),
 		cmocka_unit_test_teardown(a_stream_waits_until_it_is_resumed, stop),
+		cmocka_unit_test_teardown(the_head_of_a_stream_ends_the_connection, stop),
 		cmocka_unit_test_teardown(an_unusable_key_does_not_fall_back_to_plain_http, stop),
 	};
 
