@@ -15,6 +15,8 @@
 #define BACKOFF_MS_MAX 800   /* however many rounds have failed */
 #define INTERRUPT_POLL_MS 50 /* between calls of is_interrupted() during a backoff */
 #define FAIL_FAST_MS 3000    /* after an outage, calls repeat its error without a request */
+/* Of an unavailable address's own message, so that the failures of several fit into one error. */
+#define MESSAGE_BYTES_MAX 300
 
 struct http_session {
 	struct http_client client;
@@ -237,23 +239,51 @@ static int response_unexpected(const struct http_session *s, const struct http_e
 		       x->url, kind, x->status, x->path, s->config.service->name);
 }
 
+/* Gives its JSON, or NULL. */
+static json_t *response_load(const struct http_exchange *x)
+{
+	if (x->response.len == 0)
+		return NULL;
+	return json_loadb((const char *)x->response.data, x->response.len,
+			  JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+}
+
+/* The service's own errors look like {"error_code":40401,"message":"..."}. NULL: it is none. */
+static const char *response_message(const json_t *json)
+{
+	if (!json_object_get(json, "error_code"))
+		return NULL;
+	return json_string_value(json_object_get(json, "message"));
+}
+
+/* Status 408, 429 or 5xx. */
+static int response_unavailable(const struct http_exchange *x, struct err *err)
+{
+	json_t *json = response_load(x);
+	const char *message = response_message(json);
+
+	if (message)
+		err_set(err, E_AGAIN, "%s: unavailable (HTTP %ld): %.*s", x->url, x->status,
+			MESSAGE_BYTES_MAX, message);
+	else
+		err_set(err, E_AGAIN, "%s: unavailable (HTTP %ld)", x->url, x->status);
+	json_decref(json);
+	return E_AGAIN;
+}
+
 int http_session_parse(const struct http_session *s, const struct http_exchange *x, json_t **out,
 		       struct err *err)
 {
-	json_t *json = NULL;
+	json_t *json = response_load(x);
 	int rc;
 
-	if (x->response.len > 0)
-		json = json_loadb((const char *)x->response.data, x->response.len,
-				  JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
 	if (x->status / 100 == 2 && json) {
 		*out = json;
 		return 0;
 	}
 
-	/* The service's own errors look like {"error_code":40401,"message":"..."}. */
 	const json_t *code = json_object_get(json, "error_code");
-	const char *message = code ? json_string_value(json_object_get(json, "message")) : NULL;
+	const char *message = response_message(json);
 
 	if (x->status == 401 || x->status == 403)
 		rc = response_denied(s, x, message, err);
@@ -358,8 +388,7 @@ static int session_round(struct http_session *s, struct http_exchange *x, json_t
 			return err_set(err, rc, "%s", why.text);
 		}
 		if (rc == 0)
-			rc = err_set(&why, E_AGAIN, "%s: unavailable (HTTP %ld)", x->url,
-				     x->status);
+			rc = response_unavailable(x, &why);
 		out_printf(&failures, "%s%s", failures.len > 0 ? "; " : "", why.text);
 		session_fail_over(s);
 	}

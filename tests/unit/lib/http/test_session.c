@@ -142,7 +142,7 @@ static void an_unavailable_address_fails_over(void **state UNUSED)
 
 	assert_string_equal(call(config, "/a", 0), "GET /a - - - ");
 	assert_non_null(strstr(call(config, "/404", E_NOT_FOUND), ": no (7)"));
-	assert_non_null(strstr(call(config, "/503", E_UNREACHABLE), "unavailable (HTTP 503); "));
+	assert_non_null(strstr(call(config, "/503", E_UNREACHABLE), "(HTTP 503): no; "));
 }
 
 /* A listener whose backlog is full drops connection attempts, like a host that is down. */
