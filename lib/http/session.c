@@ -18,14 +18,20 @@
 /* Of an unavailable address's own message, so that the failures of several fit into one error. */
 #define MESSAGE_BYTES_MAX 300
 
+struct address {
+	const char *url;  /* without credentials, since it is printed in messages */
+	const char *user; /* NAME:PASSWORD, or NULL */
+};
+
 struct http_session {
 	struct http_client client;
 	struct arena arena; /* the config */
 	struct http_config config;
-	const char **urls;
-	size_t url_count, url_next; /* tried first */
-	bool has_connected;         /* the last request may have arrived */
-	int64_t outage_ms;          /* when the last call found all addresses unreachable, or 0 */
+	struct address *addresses;
+	size_t address_count;
+	size_t current;     /* the address that is tried first */
+	bool has_connected; /* the last request may have arrived */
+	int64_t outage_ms;  /* when the last call found all addresses unreachable, or 0 */
 	struct err last_error;
 };
 
@@ -36,22 +42,20 @@ static const char *session_copy(struct http_session *s, const char *text)
 	return text && *text ? arena_strdup(&s->arena, text) : NULL;
 }
 
-/* Moves the credentials out of a URL, which is printed in messages. */
-static const char *url_take_user(struct http_session *s, const char *url)
+/* Moves the credentials out of the URL. */
+static void address_take_user(struct http_session *s, struct address *a)
 {
-	const char *host = strstr(url, "://") + 3;
+	const char *url = a->url, *host = strstr(url, "://") + 3;
 	const char *at = memrchr(host, '@', strcspn(host, "/?#"));
 
 	if (!at)
-		return url;
-	if (!s->config.user)
-		s->config.user =
-			http_percent_decode(&s->arena, (struct str){host, (size_t)(at - host)});
-	return arena_printf(&s->arena, "%.*s%s", (int)(host - url), url, at + 1);
+		return;
+	a->user = http_percent_decode(&s->arena, (struct str){host, (size_t)(at - host)});
+	a->url = arena_printf(&s->arena, "%.*s%s", (int)(host - url), url, at + 1);
 }
 
-/* Gives the URL with its scheme, and without blanks and trailing slashes. NULL: it is invalid. */
-static const char *url_normalize(struct http_session *s, const char *text, size_t len)
+/* The URL gets its scheme, and loses blanks and trailing slashes. False: it is invalid. */
+static bool address_parse(struct http_session *s, struct address *a, const char *text, size_t len)
 {
 	const char *url;
 
@@ -65,9 +69,28 @@ static const char *url_normalize(struct http_session *s, const char *text, size_
 	if (!strstr(url, "://"))
 		url = arena_printf(&s->arena, "http://%s", url);
 	if (strncasecmp(url, "http://", 7) != 0 && strncasecmp(url, "https://", 8) != 0)
-		return NULL;
-	url = url_take_user(s, url);
-	return strstr(url, "://")[3] ? url : NULL;
+		return false;
+	a->url = url;
+	address_take_user(s, a);
+	return strstr(a->url, "://")[3] != '\0';
+}
+
+/* The configured credentials override those of the URLs. A URL without any uses the first of the
+ * list. */
+static void session_assign_users(struct http_session *s)
+{
+	const char *first = NULL;
+
+	for (size_t i = 0; i < s->address_count && !first; i++)
+		first = s->addresses[i].user;
+	for (size_t i = 0; i < s->address_count; i++) {
+		struct address *a = &s->addresses[i];
+
+		if (s->config.user)
+			a->user = s->config.user;
+		else if (!a->user)
+			a->user = first;
+	}
 }
 
 static int session_parse_urls(struct http_session *s, const char *list, struct err *err)
@@ -77,23 +100,20 @@ static int session_parse_urls(struct http_session *s, const char *list, struct e
 
 	for (const char *p = list; *p; p++)
 		cap += *p == ',';
-	s->urls = arena_array(&s->arena, cap, sizeof(*s->urls));
+	s->addresses = arena_array(&s->arena, cap, sizeof(*s->addresses));
 	for (size_t len; *list; list += len + (list[len] == ',')) {
 		len = strcspn(list, ",");
 		if (strspn(list, " \t") >= len)
 			continue;
-
-		const char *url = url_normalize(s, list, len);
-
-		if (!url)
+		if (!address_parse(s, &s->addresses[s->address_count++], list, len))
 			return err_set(err, E_USAGE, "invalid %s URL '%s' (example: %s)",
 				       service->name,
 				       redact_urls(&s->arena, arena_strndup(&s->arena, list, len)),
 				       service->example_url);
-		s->urls[s->url_count++] = url;
 	}
-	if (s->url_count == 0)
+	if (s->address_count == 0)
 		return err_set(err, E_USAGE, "the %s URL is empty", service->name);
+	session_assign_users(s);
 	return 0;
 }
 
@@ -214,7 +234,7 @@ static int response_denied(const struct http_session *s, const struct http_excha
 	if (x->status == 403)
 		return err_set(err, E_AUTH, "%s: not authorized to %s %s (HTTP 403%s%s)", x->url,
 			       x->method, x->path, colon, detail);
-	if (s->config.user || s->config.token)
+	if (s->addresses[s->current].user || s->config.token)
 		return err_set(err, E_AUTH, "%s: authentication failed (HTTP 401%s%s)", x->url,
 			       colon, detail);
 	return err_set(err, E_AUTH,
@@ -310,7 +330,8 @@ static int session_load(const struct http_session *s, struct err *err)
 static int session_attempt(struct http_session *s, struct http_exchange *x, struct err *err)
 {
 	const struct http_config *c = &s->config;
-	char *url = xasprintf("%s%s", s->urls[s->url_next], x->path);
+	const struct address *address = &s->addresses[s->current];
+	char *url = xasprintf("%s%s", address->url, x->path);
 	const struct http_request request = {
 		.method = x->method,
 		.url = url,
@@ -318,7 +339,7 @@ static int session_attempt(struct http_session *s, struct http_exchange *x, stru
 		.accept = c->service->accept,
 		.content_type = c->service->content_type,
 		.body = x->body,
-		.user = c->user,
+		.user = address->user,
 		.token = c->token,
 		.stores = c->stores,
 		.bypasses_proxy = c->is_direct,
@@ -336,7 +357,7 @@ static int session_attempt(struct http_session *s, struct http_exchange *x, stru
 	int rc = http_client_send(&s->client, &request, &x->response, &result, &why);
 
 	free(url);
-	x->url = s->urls[s->url_next];
+	x->url = address->url;
 	x->status = result.status;
 	s->has_connected = result.failure != HTTP_FAILURE_RESOLVE &&
 			   result.failure != HTTP_FAILURE_CONNECT &&
@@ -348,7 +369,7 @@ static int session_attempt(struct http_session *s, struct http_exchange *x, stru
 
 static void session_fail_over(struct http_session *s)
 {
-	s->url_next = (s->url_next + 1) % s->url_count;
+	s->current = (s->current + 1) % s->address_count;
 }
 
 int http_session_send(struct http_session *s, struct http_exchange *x, struct err *err)
@@ -357,7 +378,7 @@ int http_session_send(struct http_session *s, struct http_exchange *x, struct er
 
 	if (rc < 0)
 		return rc;
-	for (size_t i = 0; i < s->url_count; i++) {
+	for (size_t i = 0; i < s->address_count; i++) {
 		rc = session_attempt(s, x, err);
 		if (s->has_connected)
 			break;
@@ -375,7 +396,7 @@ static int session_round(struct http_session *s, struct http_exchange *x, json_t
 	int rc = 0;
 
 	out_init(&failures, ERR_TEXT_MAX);
-	for (size_t i = 0; i < s->url_count; i++) {
+	for (size_t i = 0; i < s->address_count; i++) {
 		struct err why = {0};
 
 		rc = session_attempt(s, x, &why);

@@ -200,6 +200,18 @@ static void credentials_leave_the_url(void **state UNUSED)
 	assert_null(strstr(call(config, "/401", E_AUTH), "cret"));
 }
 
+static void each_address_gets_its_own_credentials(void **state UNUSED)
+{
+	const char *host = url + strlen("http://");
+	struct http_config config = {.urls = arena_printf(&arena, "a:1@%s/503,b:2@%s", host, host)};
+
+	assert_string_equal(call(config, "/a", 0), "GET /a Basic Yjoy - - ");
+	config.user = "c:3";
+	assert_string_equal(call(config, "/a", 0), "GET /a Basic Yzoz - - ");
+	config = (struct http_config){.urls = arena_printf(&arena, "a:1@%s/503,%s", host, host)};
+	assert_string_equal(call(config, "/a", 0), "GET /a Basic YTox - - ");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -211,6 +223,7 @@ int main(void)
 		cmocka_unit_test(fetch_hides_the_password_of_a_url),
 		cmocka_unit_test(a_direct_session_goes_only_where_it_is_sent),
 		cmocka_unit_test(credentials_leave_the_url),
+		cmocka_unit_test(each_address_gets_its_own_credentials),
 	};
 
 	return cmocka_run_group_tests(tests, start, stop);
