@@ -89,8 +89,12 @@ static void set_security(CURL *curl, const struct http_request *r)
 		lib.curl_easy_setopt(curl, CURLOPT_HTTPAUTH, (long)CURLAUTH_BASIC);
 		lib.curl_easy_setopt(curl, CURLOPT_USERPWD, r->user);
 	} else if (r->token) {
+		/* libcurl would send a line break, such as the one that ends a token file. */
+		char *token = xstrndup(r->token, strcspn(r->token, "\r\n"));
+
 		lib.curl_easy_setopt(curl, CURLOPT_HTTPAUTH, (long)CURLAUTH_BEARER);
-		lib.curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, r->token);
+		lib.curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, token);
+		free(token);
 	}
 }
 

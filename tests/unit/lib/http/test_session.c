@@ -76,11 +76,11 @@ static void a_header_value_cannot_start_another_header(void **state UNUSED)
 {
 	const struct http_field headers[] = {{"X-None", NULL}, {"X-A", "1\r\nX-B: 2"}, {0}};
 	const struct http_request request = {
-		.url = url_of("/a"), .headers = headers, .body = STR_LIT("x=y")};
+		.url = url_of("/a"), .headers = headers, .token = "t\n", .body = STR_LIT("x=y")};
 	const char *body;
 
 	assert_int_equal(http_fetch_text(&request, &arena, &body, NULL), 0);
-	assert_string_equal(body, "\"POST /a - 1 - x=y\"");
+	assert_string_equal(body, "\"POST /a Bearer t 1 - x=y\"");
 }
 
 static void a_client_forgets_the_previous_request(void **state UNUSED)
