@@ -174,6 +174,43 @@ static int64_t session_connect_timeout_ms(const struct http_session *s)
 	return c->is_patient ? c->timeout_ms : MIN(c->timeout_ms, HTTP_CONNECT_MS);
 }
 
+/* The variable that libcurl takes its proxy from, or NULL. This is a hint: $no_proxy is only
+ * searched for the host of `url`, so its patterns are missed. */
+static const char *proxy_variable(const char *url)
+{
+	static const char *const for_http[] = {"http_proxy", "all_proxy", "ALL_PROXY", NULL};
+	static const char *const for_https[] = {"https_proxy", "HTTPS_PROXY", "all_proxy",
+						"ALL_PROXY", NULL};
+	const char *host = strstr(url, "://") + 3;
+	const char *exempt = getenv(getenv("no_proxy") ? "no_proxy" : "NO_PROXY");
+	const char *const *names = strncasecmp(url, "https:", 6) == 0 ? for_https : for_http;
+
+	if (exempt &&
+	    (strcmp(exempt, "*") == 0 || memmem(exempt, strlen(exempt), host, strcspn(host, ":/"))))
+		return NULL;
+	for (; *names; names++) {
+		const char *value = getenv(*names);
+
+		if (value && *value)
+			return *names;
+	}
+	return NULL;
+}
+
+/* For a failure that may be a proxy's. libcurl uses the proxy even for localhost. */
+static int session_mention_proxy(const struct http_session *s, const char *url, int rc,
+				 struct err *err)
+{
+	const char *variable = s->config.is_direct ? NULL : proxy_variable(url);
+
+	if (!variable || !err)
+		return rc;
+
+	const struct err cause = *err;
+
+	return err_set(err, rc, "%s (proxy set by $%s)", cause.text, variable);
+}
+
 /* Describes why `url` did not respond, with the option that may fix it. */
 static int session_explain(struct http_session *s, const char *url, enum http_failure failure,
 			   const char *why, struct err *err)
@@ -277,16 +314,19 @@ static const char *response_message(const json_t *json)
 }
 
 /* Status 408, 429 or 5xx. */
-static int response_unavailable(const struct http_exchange *x, struct err *err)
+static int response_unavailable(const struct http_session *s, const struct http_exchange *x,
+				struct err *err)
 {
 	json_t *json = response_load(x);
 	const char *message = response_message(json);
 
-	if (message)
+	if (message) {
 		err_set(err, E_AGAIN, "%s: unavailable (HTTP %ld): %.*s", x->url, x->status,
 			MESSAGE_BYTES_MAX, message);
-	else
+	} else {
 		err_set(err, E_AGAIN, "%s: unavailable (HTTP %ld)", x->url, x->status);
+		session_mention_proxy(s, x->url, E_AGAIN, err);
+	}
 	json_decref(json);
 	return E_AGAIN;
 }
@@ -308,7 +348,7 @@ int http_session_parse(const struct http_session *s, const struct http_exchange 
 	if (x->status == 401 || x->status == 403)
 		rc = response_denied(s, x, message, err);
 	else if (!message)
-		rc = response_unexpected(s, x, err);
+		rc = session_mention_proxy(s, x->url, response_unexpected(s, x, err), err);
 	else
 		rc = err_set(err, x->status == 404 ? E_NOT_FOUND : E_INVALID, "%s: %s (%d)", x->url,
 			     message, (int)json_integer_value(code));
@@ -362,8 +402,10 @@ static int session_attempt(struct http_session *s, struct http_exchange *x, stru
 	s->has_connected = result.failure != HTTP_FAILURE_RESOLVE &&
 			   result.failure != HTTP_FAILURE_CONNECT &&
 			   result.failure != HTTP_FAILURE_CONNECT_TIMEOUT;
-	if (rc == E_UNREACHABLE)
-		return session_explain(s, x->url, result.failure, why.text, err);
+	if (rc == E_UNREACHABLE) {
+		rc = session_explain(s, x->url, result.failure, why.text, err);
+		return session_mention_proxy(s, x->url, rc, err);
+	}
 	return rc < 0 ? err_set(err, rc, "%s: %s", x->url, why.text) : 0;
 }
 
@@ -409,7 +451,7 @@ static int session_round(struct http_session *s, struct http_exchange *x, json_t
 			return err_set(err, rc, "%s", why.text);
 		}
 		if (rc == 0)
-			rc = response_unavailable(x, &why);
+			rc = response_unavailable(s, x, &why);
 		out_printf(&failures, "%s%s", failures.len > 0 ? "; " : "", why.text);
 		session_fail_over(s);
 	}

@@ -212,6 +212,28 @@ static void each_address_gets_its_own_credentials(void **state UNUSED)
 	assert_string_equal(call(config, "/a", 0), "GET /a Basic YTox - - ");
 }
 
+/* A socket that is bound but does not listen refuses connections. */
+static void a_failure_names_the_proxy(void **state UNUSED)
+{
+	struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+	assert_int_equal(bind(fd, (struct sockaddr *)&at, sizeof(at)), 0);
+	assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &(socklen_t){sizeof(at)}), 0);
+
+	const char *closed = arena_printf(&arena, "127.0.0.1:%d", ntohs(at.sin_port));
+
+	setenv("http_proxy", closed, 1);
+	setenv("no_proxy", "other", 1);
+	assert_non_null(strstr(call((struct http_config){.urls = url}, "/a", E_UNREACHABLE),
+			       "$http_proxy"));
+	setenv("no_proxy", "other,127.0.0.1", 1);
+	assert_null(
+		strstr(call((struct http_config){.urls = closed}, "/a", E_UNREACHABLE), "proxy"));
+	setenv("no_proxy", "*", 1);
+	close(fd);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -224,6 +246,7 @@ int main(void)
 		cmocka_unit_test(a_direct_session_goes_only_where_it_is_sent),
 		cmocka_unit_test(credentials_leave_the_url),
 		cmocka_unit_test(each_address_gets_its_own_credentials),
+		cmocka_unit_test(a_failure_names_the_proxy),
 	};
 
 	return cmocka_run_group_tests(tests, start, stop);
