@@ -50,10 +50,13 @@ static bool address_is_loopback(const struct sockaddr *address)
 /* Gives the listening socket, or -errno, which libmicrohttpd would not report. */
 static int address_listen(const struct addrinfo *at)
 {
-	int fd = os_socket(at->ai_family), on = 1, rc;
+	int fd = os_socket(at->ai_family), on = 1, off = 0, rc;
 
 	if (fd < 0)
 		return -errno;
+	/* [::] includes the IPv4 addresses, whatever the system's default is. */
+	if (at->ai_family == AF_INET6)
+		(void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
 	if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
 	    bind(fd, at->ai_addr, at->ai_addrlen) == 0 && listen(fd, SOMAXCONN) == 0)
 		return fd;

@@ -413,6 +413,19 @@ lists_no_broker()
 	[ "$status" -eq 0 ]
 }
 
+@test "broker --metrics: [::] includes IPv4 where the system's default is IPv6 only" {
+	local only_ipv6='echo 1 >/proc/sys/net/ipv6/bindv6only'
+
+	unshare -rn sh -c "$only_ipv6" 2>/dev/null || skip "no network namespaces with IPv6 here"
+	unshare -rn bash -c "$only_ipv6"' && ip link set lo up && exec "$@"' - \
+		"$KAVKA_BIN" broker --data "$PWD/data" --metrics '[::]:9404' >out 2>err 3>&- &
+	PID=$!
+	wait_for 20 is_ready_or_gone
+	run -0 nsenter --target "$PID" --user --net --preserve-credentials \
+		curl -s --noproxy '*' http://127.0.0.1:9404/healthz
+	[ "$output" = ok ]
+}
+
 @test "broker --metrics: an address that cannot be had is one clear line; no data is touched" {
 	for address in "127.0.0.1:none" "$BROKER"; do
 		run --separate-stderr timeout 20 "$KAVKA_BIN" broker --listen "$BROKER" --data "$PWD/data" \
