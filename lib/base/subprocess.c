@@ -324,9 +324,22 @@ static int stdio_prepare(struct launch *l, struct subprocess *out, int number)
 	return 0;
 }
 
-static int launch_prepare(struct launch *l, struct subprocess *out)
+/* Whoever started us may have left SIGCHLD ignored, which discards a child's exit status, or
+ * blocked, so that an event loop never learns of the exit. */
+static void sigchld_restore(void)
 {
 	struct sigaction current;
+	sigset_t sigchld;
+
+	if (sigaction(SIGCHLD, NULL, &current) == 0 && current.sa_handler == SIG_IGN)
+		signal(SIGCHLD, SIG_DFL);
+	sigemptyset(&sigchld);
+	sigaddset(&sigchld, SIGCHLD);
+	pthread_sigmask(SIG_UNBLOCK, &sigchld, NULL);
+}
+
+static int launch_prepare(struct launch *l, struct subprocess *out)
+{
 	int rc = lifeline_prepare(l);
 
 	for (; rc == 0 && l->fd_count < SUBPROCESS_STDIO_COUNT; l->fd_count++)
@@ -337,8 +350,7 @@ static int launch_prepare(struct launch *l, struct subprocess *out)
 		l->fds[l->fd_count++] = l->options->extra_fd;
 	if (os_pipe(l->report, 0) < 0)
 		return -errno;
-	if (sigaction(SIGCHLD, NULL, &current) == 0 && current.sa_handler == SIG_IGN)
-		signal(SIGCHLD, SIG_DFL);
+	sigchld_restore();
 	return 0;
 }
 

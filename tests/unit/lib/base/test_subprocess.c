@@ -217,6 +217,18 @@ static void descriptors_may_have_each_others_numbers(void **state UNUSED)
 	assert_int_equal(subprocess_wait(parent.pid, NULL), 0);
 }
 
+static void an_inherited_mask_does_not_hide_the_exit(void **state UNUSED)
+{
+	sigset_t mask;
+
+	sigemptyset(&mask);
+	sigaddset(&mask, SIGCHLD);
+	pthread_sigmask(SIG_BLOCK, &mask, NULL);
+	assert_int_equal(status_of(OPTIONS(SHELL("exit 7")), NULL), 7);
+	pthread_sigmask(SIG_BLOCK, NULL, &mask);
+	assert_false(sigismember(&mask, SIGCHLD));
+}
+
 static void signals_are_reset_except_under_nohup(void **state UNUSED)
 {
 	sigset_t blocked, previous;
@@ -373,6 +385,7 @@ int main(void)
 		cmocka_unit_test(program_directory_and_environment_are_set),
 		cmocka_unit_test(other_descriptors_are_closed_unless_inherited),
 		cmocka_unit_test(descriptors_may_have_each_others_numbers),
+		cmocka_unit_test(an_inherited_mask_does_not_hide_the_exit),
 		cmocka_unit_test(signals_are_reset_except_under_nohup),
 		cmocka_unit_test(a_fork_keeps_ignored_signals_but_no_handler),
 		cmocka_unit_test(the_group_is_set_on_return),
