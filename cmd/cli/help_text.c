@@ -9,6 +9,7 @@
 #include "output/print.h"
 
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -370,6 +371,8 @@ static void help_page(const struct out *text)
 		print_bytes(text->data, text->len);
 		return;
 	}
+	/* Ctrl-C is for the pager. If we exited, it would share the terminal with the shell. */
+	signal(SIGINT, SIG_IGN);
 	/* Fails if the user quits the pager early. */
 	dprintf(pager.pipes[STDIN_FILENO], "%.*s", (int)text->len, (const char *)text->data);
 	close(pager.pipes[STDIN_FILENO]);

@@ -172,6 +172,10 @@ at_terminal()
 	[[ "${lines[0]}" == "  kavka topics create orders -p 3 -r 2 "* ]]
 	PAGER="sed s/^/page:/" run -0 at_terminal "$KAVKA_BIN" help topics --all
 	[[ "$output" == *"page:"*"--under-min-isr-partitions"*"--version"* ]]
+	# shellcheck disable=SC2016 # the pager's
+	PAGER='cat >/dev/null; kill -INT $PPID' run -0 at_terminal \
+		env --default-signal=INT "$KAVKA_BIN" help topics --all '&& echo waited'
+	[ "$output" = waited ]
 	run --separate-stderr kavka lab
 	expect 2
 	[[ "$stderr" == "kavka lab: a subcommand is required:"*"up "*"reset "* ]]
