@@ -3,16 +3,15 @@
  *
  * A transaction, as a producer sees it, and what happens here:
  *
- *	InitProducerId		The id gets a producer id and an epoch, which fence the producer
- *				before. If that one has left a transaction open, it is aborted
- * first. AddPartitionsToTxn	The first partition begins the transaction. Producers name them, or
- *				the leader of the partition does for them (verify.h).
- *	EndTxn			The decision is written (PrepareCommit or PrepareAbort), and when it
- *				is committed, the producer gets its answer: from now on nothing can
- *				change it.
- *	WriteTxnMarkers		Each partition's leader gets a marker (markers.c), again until it
- *				has it. Then the transaction is complete, and the next one may
- * begin.
+ * - InitProducerId: the id gets a producer id and an epoch, which fence the previous producer. If
+ *   that one has left a transaction open, it is aborted first.
+ * - AddPartitionsToTxn: the first partition begins the transaction. Producers name the partitions,
+ *   or a partition's leader does so for them, and holds the first batch meanwhile (verify.h).
+ * - EndTxn: the decision is written (PrepareCommit or PrepareAbort). Once it is committed, nothing
+ *   can change it, and the producer gets its response.
+ * - WriteTxnMarkers: each partition's leader is sent a marker until it has written it (markers.c),
+ *   which advances the last stable offset. Then the transaction is complete, and the next one may
+ *   begin.
  *
  * When this coordinator dies, the next one reads all of it from the log, and sends the markers of
  * transactions that were decided once more. Who stays silent for longer than the transaction's
