@@ -1,4 +1,4 @@
-// Flink's sink that writes exactly once (docs/testing/interop.md):
+// Flink's sink that writes exactly once (see `run`):
 //
 //	Flink BOOTSTRAP COUNT OUT COMMAND
 //

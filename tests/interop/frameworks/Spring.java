@@ -1,4 +1,4 @@
-// Spring's transactions with Kafka (docs/testing/interop.md):
+// Spring's transactions with Kafka (see `run`):
 //
 //	Spring BOOTSTRAP COUNT OUT COMMAND
 //

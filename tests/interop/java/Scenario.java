@@ -1,4 +1,4 @@
-// The interop scenario (docs/testing/interop.md) with Apache Kafka's Java client, 3.x and newer.
+// The interop scenario (tests/interop/run) with Apache Kafka's Java client, 3.x and newer.
 
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;

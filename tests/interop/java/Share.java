@@ -1,4 +1,4 @@
-// A share group of three members with Apache Kafka's Java client (docs/testing/interop.md).
+// A share group of three members with Apache Kafka's Java client (tests/interop/run).
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;

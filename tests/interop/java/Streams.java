@@ -1,5 +1,5 @@
 // Two processes of a Kafka Streams application that counts words, with group.protocol=streams
-// (docs/testing/interop.md).
+// (tests/interop/run).
 
 import java.nio.file.Files;
 import java.nio.file.Path;

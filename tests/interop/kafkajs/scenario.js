@@ -1,4 +1,4 @@
-// The interop scenario (docs/testing/interop.md) with kafkajs. Run with NODE_PATH set to the
+// The interop scenario (tests/interop/run) with kafkajs. Run with NODE_PATH set to the
 // node_modules of the peer; codecs kafkajs does not bring come from packages that bring their binaries along.
 "use strict";
 

@@ -1,4 +1,4 @@
-// The story of the transactions (docs/testing/interop.md) with Apache Kafka's Java client.
+// The story of the transactions (see `run`) with Apache Kafka's Java client.
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;

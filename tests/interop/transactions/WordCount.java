@@ -1,4 +1,4 @@
-// Counts words with Kafka Streams, exactly once (docs/testing/interop.md):
+// Counts words with Kafka Streams, exactly once (see `run`):
 //
 //	WordCount BOOTSTRAP ID IN OUT
 //

@@ -1,4 +1,4 @@
-// Reads, processes and writes in transactions (docs/testing/interop.md) with Apache Kafka's client:
+// Reads, processes and writes in transactions (see `run`) with Apache Kafka's client:
 //
 //	Worker BOOTSTRAP ID IN OUT
 //

@@ -1,5 +1,5 @@
 """Clients that read, process and write in transactions, on three nodes of `kavka lab`, while nodes
-and clients are killed, paused and cut off (docs/testing/interop.md):
+and clients are killed, paused and cut off (see `run`):
 
     lab.py [--seconds N] [--seed N] [--keep] [CLIENT...]
 

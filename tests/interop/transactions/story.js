@@ -1,4 +1,4 @@
-// The story of the transactions (docs/testing/interop.md) with kafkajs.
+// The story of the transactions (see `run`) with kafkajs.
 
 const { Kafka, logLevel } = require('kafkajs');
 

@@ -1,4 +1,4 @@
-"""The story of the transactions (docs/testing/interop.md) with librdkafka, as confluent-kafka, and
+"""The story of the transactions (see `run`) with librdkafka, as confluent-kafka, and
 with kafka-python:
 
     story.py librdkafka|kafka-python BOOTSTRAP

@@ -1,4 +1,4 @@
-"""Reads, processes and writes in transactions (docs/testing/interop.md) with librdkafka:
+"""Reads, processes and writes in transactions (see `run`) with librdkafka:
 
     worker.py BOOTSTRAP ID IN OUT
 
