@@ -10,7 +10,6 @@
 #include "client/admin.h"
 #include "client/rights.h"
 #include "output/print.h"
-#include "transfer/excluded.h"
 #include "transfer/lateness.h"
 
 #include <inttypes.h>
@@ -111,7 +110,7 @@ static int backup_select_topics(struct backup *b, const struct metadata_response
 	for (int32_t i = 0; i < metadata->topics_count; i++) {
 		const struct metadata_response_topic *t = &metadata->topics[i];
 
-		if (!t->is_internal && !transfer_excludes(t->name))
+		if (!t->is_internal && !str_is(t->name, TRANSFER_STATE_TOPIC))
 			names[count++] = t->name;
 	}
 	selection_resolve(job, &b->writer.store.manifest, names, count);

@@ -3,13 +3,12 @@
 #include "cmd/backup/backup_int.h"
 
 #include "output/print.h"
-#include "transfer/excluded.h"
 
 bool selection_has(void *ctx, struct str name)
 {
 	const struct job *job = ctx;
 
-	return topic_selection_has(&job->topics, name) && !transfer_excludes(name) &&
+	return topic_selection_has(&job->topics, name) && !str_is(name, TRANSFER_STATE_TOPIC) &&
 	       !map_get(&job->dropped, name.data, name.len);
 }
 

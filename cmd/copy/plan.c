@@ -11,7 +11,6 @@
 #include "transfer/continuity.h"
 #include "format/filter.h"
 #include "format/range.h"
-#include "transfer/excluded.h"
 #include "transfer/transfer.h"
 
 #include <inttypes.h>
@@ -98,7 +97,7 @@ static bool plan_matches(const struct copying *c, struct str name, bool is_inter
 {
 	if (!c->pattern)
 		return str_eq(name, c->name);
-	return !is_internal && !transfer_excludes(name) && grep_finds(c->pattern, name);
+	return !is_internal && !str_is(name, TRANSFER_STATE_TOPIC) && grep_finds(c->pattern, name);
 }
 
 /* A pattern may match the copy's own targets, which would be copied on and on. */

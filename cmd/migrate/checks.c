@@ -3,11 +3,10 @@
 #include "client/rights.h"
 #include "output/print.h"
 #include "spec/spec.h"
-#include "transfer/excluded.h"
 
 static bool topic_is_transferable(void *ctx UNUSED, struct str name)
 {
-	return !transfer_excludes(name);
+	return !str_is(name, TRANSFER_STATE_TOPIC);
 }
 
 int checks_visibility(struct migrate *m, struct err *err)

@@ -5,7 +5,6 @@
 
 #include "base/clock.h"
 #include "client/admin.h"
-#include "transfer/excluded.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -37,7 +36,7 @@ struct transfer_part *transfer_find(const struct transfer *t, struct str topic, 
 /* Null: the topic is left out. */
 static struct str source_select(const struct transfer *t, struct str name, struct arena *arena)
 {
-	if (transfer_excludes(name))
+	if (str_is(name, TRANSFER_STATE_TOPIC))
 		return STR_NULL;
 	return t->options.select ? t->options.select(t->options.ctx, name, arena) : name;
 }

@@ -250,13 +250,14 @@ has_no_objects()
 	wait_for 60 offset_is earliest 10
 }
 
-@test "tiered storage: backup and copy leave out the metadata topic" {
+@test "tiered storage: a backup has the metadata topic, and restores it only by name" {
 	create
 	put_remote 1 5
 	k backup b --topic "$T|__remote.*"
-	run ! grep -r __remote_log_metadata b
-	k copy "$T|__remote.*" %t-copy
+	k restore b --as %t-copy
 	[ "$(k topics --list | grep -e '-copy$')" = "$T-copy" ]
+	k restore b --topic __remote_log_metadata --as "$T-index"
+	k offsets "$T-index" | grep -qv ':0$'
 }
 
 @test "tiered storage: metadata records from another cluster delete none of its objects" {
