@@ -15,6 +15,7 @@ void delta_init(struct image_delta *d, const struct image *from)
 	image_copy(&d->image, from);
 	d->edit = edit_next();
 	d->rollback = NULL;
+	d->is_snapshot = false;
 }
 
 void delta_fini(struct image_delta *d)
@@ -93,7 +94,7 @@ int delta_replay(struct image_delta *d, enum metadata_record_type type, const vo
 	case CONFIG_RECORD:
 	case FEATURE_LEVEL_RECORD:
 	case CLIENT_QUOTA_RECORD:
-	case PRODUCER_IDS_RECORD: return delta_setting_record(d, type, record, err);
+	case PRODUCER_IDS_RECORD: return delta_setting_record(d, type, record, offset, err);
 	case ACCESS_CONTROL_ENTRY_RECORD:
 	case REMOVE_ACCESS_CONTROL_ENTRY_RECORD:
 	case USER_SCRAM_CREDENTIAL_RECORD:

@@ -22,6 +22,7 @@ struct image_delta {
 	struct image image;           /* what there is so far */
 	uint64_t edit;                /* marks what this delta may change in place */
 	const struct image *rollback; /* before the open transaction, NULL: none is open */
+	bool is_snapshot;             /* the records' own offsets are not known */
 };
 
 void delta_init(struct image_delta *d, const struct image *from); /* borrows `from` */
@@ -63,7 +64,7 @@ MUST_USE int delta_topic_record(struct image_delta *d, enum metadata_record_type
 MUST_USE int delta_node_record(struct image_delta *d, enum metadata_record_type type,
 			       const void *record, int64_t offset, struct err *err);
 MUST_USE int delta_setting_record(struct image_delta *d, enum metadata_record_type type,
-				  const void *record, struct err *err);
+				  const void *record, int64_t offset, struct err *err);
 MUST_USE int delta_security_record(struct image_delta *d, enum metadata_record_type type,
 				   const void *record, struct err *err);
 

@@ -1,7 +1,10 @@
 /* Configs, features, client quotas, producer ids. */
 #include "metadata/delta.h"
 
+#include "base/java_string.h"
 #include "base/mem.h"
+
+#include <strings.h>
 
 static void setting_destroy(struct image_item *item)
 {
@@ -90,11 +93,23 @@ static struct config_item *config_own(struct image_delta *d, const struct image_
 	}
 	c->config.entries = entries;
 	c->config.entry_count = old ? old->entry_count : 0;
+	c->config.tiered_offset = old ? old->tiered_offset : -1;
 	pmap_put(&d->image.configs, d->edit, config_key_of(&c->config), &c->config.item);
 	return c;
 }
 
-static void config_set(struct image_delta *d, const struct config_record *r)
+/* Another spelling of the same value enables nothing. */
+static void config_note_tiering(struct image_config *c, struct str value, int64_t offset)
+{
+	if (value.data)
+		value = java_trim(value);
+	if (value.len != strlen("true") || strncasecmp(value.data, "true", value.len) != 0)
+		c->tiered_offset = -1;
+	else if (c->tiered_offset < 0)
+		c->tiered_offset = offset;
+}
+
+static void config_set(struct image_delta *d, const struct config_record *r, int64_t offset)
 {
 	const struct image_config *old =
 		image_config(&d->image, (enum config_resource)r->resource_type, r->resource_name);
@@ -107,6 +122,9 @@ static void config_set(struct image_delta *d, const struct config_record *r)
 	if (!r->value.data && !found)
 		return;
 	c = config_own(d, old, r);
+	if (c->config.type == CONFIG_RESOURCE_TOPIC && str_is(r->name, TIERING_CONFIG))
+		config_note_tiering(&c->config, r->value,
+				    d->is_snapshot ? r->tiered_offset : offset);
 	entries = entries_of(c);
 	behind = c->config.entry_count - place;
 	if (r->value.data) /* before the old one goes: the new value may be in it */
@@ -284,10 +302,10 @@ static int producer_ids_set(struct image_delta *d, const struct producer_ids_rec
 }
 
 int delta_setting_record(struct image_delta *d, enum metadata_record_type type, const void *record,
-			 struct err *err)
+			 int64_t offset, struct err *err)
 {
 	switch (type) {
-	case CONFIG_RECORD: config_set(d, record); return 0;
+	case CONFIG_RECORD: config_set(d, record, offset); return 0;
 	case FEATURE_LEVEL_RECORD: return feature_set(d, record, err);
 	case CLIENT_QUOTA_RECORD: return quota_set(d, record, err);
 	default: assert(type == PRODUCER_IDS_RECORD); return producer_ids_set(d, record, err);

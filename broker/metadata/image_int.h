@@ -64,6 +64,7 @@ struct controller_item {
 	struct image_controller controller;
 	struct id_key key;
 };
+#define TIERING_CONFIG "remote.storage.enable"
 struct config_item {
 	struct image_config config;
 	struct str key;   /* type, name */

@@ -212,6 +212,8 @@ static int write_configs(struct writer *w, const struct image *image)
 			r.resource_name = c->name;
 			r.name = c->entries[i].name;
 			r.value = c->entries[i].value;
+			if (c->tiered_offset > 0 && str_is(r.name, TIERING_CONFIG))
+				r.tiered_offset = c->tiered_offset;
 			rc = WRITE(w, config_record, 0, &r);
 		}
 	}

@@ -266,10 +266,13 @@ static void test_snapshot_round_trip(void **state)
 	voters.voters_count = 1;
 	header.voters = &voters;
 	fill(fresh(&d));
+	set_config(&d, 2, "orders", "remote.storage.enable", "true");
 	image = delta_publish(&d, 4710, 3, 99);
 	assert_int_equal(snapshot_write_image(&env, dir, id, &header, image, &err), 0);
 	assert_int_equal(snapshot_read_image(&env, dir, id, &arena, &contents, &again, &err), 0);
 	assert_same(image, again);
+	assert_int_equal(
+		image_config(again, CONFIG_RESOURCE_TOPIC, STR_LIT("orders"))->tiered_offset, 7);
 	assert_int_equal(image_offset(again), 4710);
 	assert_int_equal(image_epoch(again), 3);
 	assert_int_equal(contents.kraft_version, 1);
@@ -306,6 +309,33 @@ static void test_snapshot_round_trip(void **state)
 	image_unref(image);
 	delta_fini(&d);
 	arena_fini(&arena);
+}
+
+static int64_t set_tiering(struct image_delta *d, const char *value, int64_t offset)
+{
+	const struct config_record r = {.resource_type = CONFIG_RESOURCE_TOPIC,
+					.resource_name = STR_LIT("orders"),
+					.name = STR_LIT("remote.storage.enable"),
+					.value = str_of(value)};
+
+	assert_int_equal(delta_replay(d, CONFIG_RECORD, &r, offset, NULL), 0);
+	return image_config(delta_image(d), CONFIG_RESOURCE_TOPIC, r.resource_name)->tiered_offset;
+}
+
+/* Remote segments from before that offset are deleted. */
+static void test_only_enabling_moves_the_tiered_offset(void **state UNUSED)
+{
+	struct image_delta d;
+
+	fill(fresh(&d));
+	assert_int_equal(set_tiering(&d, " True", 10), 10);
+	assert_int_equal(set_tiering(&d, "true", 11), 10);
+	assert_int_equal(set_tiering(&d, "false", 12), -1);
+	assert_int_equal(set_tiering(&d, "true", 13), 13);
+	assert_int_equal(set_tiering(&d, NULL, 14), -1);
+	d.is_snapshot = true; /* as Apache Kafka writes it */
+	assert_int_equal(set_tiering(&d, "true", 15), 0);
+	delta_fini(&d);
 }
 
 static void test_snapshot_names(void **state)
@@ -795,6 +825,7 @@ int main(void)
 		cmocka_unit_test(test_lookups),
 		cmocka_unit_test(test_snapshot_names),
 		cmocka_unit_test(test_snapshot_round_trip),
+		cmocka_unit_test(test_only_enabling_moves_the_tiered_offset),
 		cmocka_unit_test(test_changes_leave_old_images_alone),
 		cmocka_unit_test(test_diff),
 		cmocka_unit_test(test_diff_of_configs),
