@@ -142,6 +142,13 @@ static int epoch_order(const void *key, const void *entry)
 	return (a > b) - (a < b);
 }
 
+bool lineage_admits(const struct lineage *lineage, const struct remote_segment *segment)
+{
+	return segment->image_offset == IMAGE_OFFSET_UNKNOWN ||
+	       (segment->image_offset >= lineage->first_image_offset &&
+		segment->image_offset <= lineage->last_image_offset);
+}
+
 /* Two logs that have a record in common also agree on all earlier ones. So it is enough to find
  * the segment's last epoch that has records in the history. */
 int64_t lineage_match_end(const struct lineage *lineage, const struct remote_segment *segment)
@@ -174,7 +181,8 @@ static bool catalog_try(const struct catalog *c, const struct lineage *lineage, 
 	struct remote_segment *s = c->segments[index];
 	int64_t end_offset;
 
-	if (s->state != REMOTE_COPY_FINISHED || s->end_offset <= offset)
+	if (s->state != REMOTE_COPY_FINISHED || s->end_offset <= offset ||
+	    !lineage_admits(lineage, s))
 		return false;
 	offset = MAX(offset, s->start_offset);
 	end_offset = lineage_match_end(lineage, s);
@@ -214,6 +222,21 @@ int64_t catalog_covered_end(const struct catalog *c, const struct lineage *linea
 	return offset;
 }
 
+int64_t catalog_start_after_deletions(const struct catalog *c, const struct lineage *lineage,
+				      int64_t start_offset, int64_t local_start_offset)
+{
+	int64_t limit_offset = MIN(c->deleted_end_offset, local_start_offset);
+	struct piece piece = {0};
+
+	for (int64_t offset = start_offset; offset < limit_offset; offset = piece.end_offset) {
+		if (!catalog_find(c, lineage, offset, &piece))
+			return limit_offset;
+		if (piece.offset > offset)
+			start_offset = MIN(piece.offset, limit_offset);
+	}
+	return start_offset;
+}
+
 /* ---- Lost epochs ----------------------------------------------------------------------------- */
 
 /* The epoch of the segment's record at `offset`; -1 if it has none. */
@@ -229,7 +252,9 @@ static struct epoch_entry segment_epoch_at(const struct remote_segment *s, int64
 
 /* The epoch of the record before `next`; -1 if it has no copy. A copy that also has the record at
  * `next` proves it. Otherwise the latest epoch has replaced the others, in an unclean election. */
-static struct epoch_entry catalog_epoch_before(const struct catalog *c, struct epoch_entry next)
+static struct epoch_entry catalog_epoch_before(const struct catalog *c,
+					       const struct lineage *lineage,
+					       struct epoch_entry next)
 {
 	struct epoch_entry best = {.leader_epoch = -1};
 	int64_t offset = next.start_offset - 1;
@@ -239,7 +264,8 @@ static struct epoch_entry catalog_epoch_before(const struct catalog *c, struct e
 		const struct remote_segment *s = c->segments[i];
 		struct epoch_entry entry = segment_epoch_at(s, offset);
 
-		if (s->state != REMOTE_COPY_FINISHED || entry.leader_epoch > next.leader_epoch)
+		if (s->state != REMOTE_COPY_FINISHED || !lineage_admits(lineage, s) ||
+		    entry.leader_epoch > next.leader_epoch)
 			continue;
 		if (segment_epoch_at(s, next.start_offset).leader_epoch == next.leader_epoch)
 			return entry;
@@ -270,7 +296,7 @@ struct epoch_entry *catalog_restore_epochs(const struct catalog *c, const struct
 	epochs = xmemdup(lineage->epochs + first, *count * sizeof(*epochs));
 	epochs[0].start_offset = end_offset;
 	while (epochs[0].start_offset > start_offset) {
-		struct epoch_entry before = catalog_epoch_before(c, epochs[0]);
+		struct epoch_entry before = catalog_epoch_before(c, lineage, epochs[0]);
 
 		if (before.leader_epoch < 0) {
 			free(epochs);

@@ -4,6 +4,9 @@
  * an unclean election they may even disagree. A record is identified by its offset and leader
  * epoch, so a replica uses a segment as far as the epochs of both match.
  *
+ * Disabling tiering gives up all copies, and enabling it again brings none back. So a replica also
+ * uses a segment only if its own metadata image shows that tiering has been on since the upload.
+ *
  * No I/O. Source: RemoteLogMetadataCache.java, RemoteLogManager.java. */
 #ifndef KAVKA_BROKER_REMOTE_CATALOG_H
 #define KAVKA_BROKER_REMOTE_CATALOG_H
@@ -19,15 +22,18 @@ enum remote_state {
 	REMOTE_DELETE_FINISHED,
 };
 
+#define IMAGE_OFFSET_UNKNOWN INT64_MAX
+
 struct remote_segment {
 	struct map_node node; /* by id */
 	struct uuid id;
 	int64_t start_offset, end_offset;
 	int64_t max_timestamp;
-	/* An offset of the metadata log at which its topic was tiered; INT64_MAX: none is known. */
+	/* Of the uploader's metadata image. Apache Kafka does not record it. */
 	int64_t image_offset;
 	struct slice custom_metadata; /* a reference, or null */
 	int32_t size_bytes;
+	int32_t broker_id; /* of the uploader */
 	enum remote_state state;
 	bool has_txn_index;
 	bool is_abandoned; /* this process has started the upload, and will not finish it */
@@ -69,7 +75,12 @@ struct lineage {
 	const struct epoch_entry *epochs;
 	size_t count;
 	int64_t end_offset;
+	/* Its topic is known to have been tiered in the images with these offsets and between. */
+	int64_t first_image_offset, last_image_offset;
 };
+
+/* Whether the segment was uploaded during that time, or may have been. */
+bool lineage_admits(const struct lineage *lineage, const struct remote_segment *segment);
 
 /* Up to where the segment has the records of that history; its start if it has none. */
 int64_t lineage_match_end(const struct lineage *lineage, const struct remote_segment *segment);
@@ -88,6 +99,11 @@ bool catalog_find(const struct catalog *c, const struct lineage *lineage, int64_
 /* Where the pieces that follow each other from `offset` on end; `offset` if there is none. */
 int64_t catalog_covered_end(const struct catalog *c, const struct lineage *lineage, int64_t offset,
 			    int64_t limit_offset);
+
+/* Deleted copies may leave gaps in [start_offset, local_start_offset). Returns where the last one
+ * ends, or else `start_offset`. Other gaps are damage, and do not count. */
+int64_t catalog_start_after_deletions(const struct catalog *c, const struct lineage *lineage,
+				      int64_t start_offset, int64_t local_start_offset);
 
 /* A log that has lost its leader epochs extends the first local one back to its start, so its
  * copies do not match. Returns the history that they describe instead, which the caller frees.

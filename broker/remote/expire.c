@@ -4,10 +4,11 @@
  *	its objects are deleted
  *	DELETE_SEGMENT_FINISHED is committed
  *
- * The partition's leader does that below its log start, and for all segments once the topic is no
- * longer tiered. For a deleted topic, the leader of its partition of __remote_log_metadata does it,
- * so it does not matter which replicas were running at that time. Either completes what another
- * broker has started. */
+ * The partition's leader does that below its log start. A copy is an orphan once its topic has been
+ * deleted or its tiering disabled. It stays one for good, so it is safe to delete however stale the
+ * image is that shows this. The cleaner, which is the leader of its partition of
+ * __remote_log_metadata, deletes the orphans: it does not matter which replicas are running.
+ * Either completes what another broker has started. */
 #include "remote/remote_int.h"
 
 #include "base/mem.h"
@@ -17,16 +18,9 @@
 
 #define DELETION_SEGMENTS_MAX 32
 
-enum role {
-	ROLE_NONE,
-	ROLE_LEADER,
-	ROLE_CLEANER, /* of a topic that is deleted or no longer tiered */
-};
-
 struct deletion {
 	struct remote_partition *rp;
 	struct metadata_write write;
-	bool is_pending_cleanup;
 
 	/* The store's thread has these while it works. */
 	struct env_work work;
@@ -43,11 +37,6 @@ void deletion_free(struct deletion *deletion)
 	for (size_t i = 0; i < deletion->count; i++)
 		remote_segment_free(deletion->segments[i]);
 	free(deletion);
-}
-
-bool deletion_is_pending_cleanup(const struct deletion *deletion)
-{
-	return deletion && deletion->is_pending_cleanup;
 }
 
 /* ---- Deleting -------------------------------------------------------------------------------- */
@@ -114,7 +103,6 @@ static void deletion_submit(struct metadata_write *write)
 	struct deletion *d = CONTAINER_OF(write, struct deletion, write);
 	struct remote *remote = d->rp->remote;
 
-	d->is_pending_cleanup = false;
 	d->work = (struct env_work){.run = deletion_run, .done = deletion_done};
 	remote->store->submit(remote->store, remote->shard, REMOTE_POOL_DELETE, &d->work);
 }
@@ -125,10 +113,13 @@ static bool leader_may_delete(const struct remote_partition *rp, const struct pa
 			      const struct remote_segment *s)
 {
 	int64_t start_offset = log_start_offset(p->log);
-	struct lineage lineage;
+	struct lineage lineage = remote_lineage(p);
 	int64_t end_offset;
 
-	if (remote_segment_last_epoch(s) > p->leader_epoch) /* this leader has been deposed */
+	if (s->state == REMOTE_DELETE_STARTED)
+		return true;
+	/* This leader may have been deposed. */
+	if (remote_segment_last_epoch(s) > p->leader_epoch || !lineage_admits(&lineage, s))
 		return false;
 	if (s->end_offset <= start_offset)
 		return true;
@@ -136,36 +127,39 @@ static bool leader_may_delete(const struct remote_partition *rp, const struct pa
 		return false;
 	/* The copy may have been finished by a record that is not read yet, and replicas may
 	 * rely on it. So it goes only when other copies have its records. */
-	lineage = remote_lineage(p);
 	end_offset = lineage_match_end(&lineage, s);
 	return catalog_covered_end(&rp->catalog, &lineage, MAX(s->start_offset, start_offset),
 				   end_offset) >= end_offset;
 }
 
-/* An older image says nothing about the segment's topic. Tiering may have been enabled again since
- * an earlier segment, but a deleted topic never returns. */
-static bool cleaner_may_delete(const struct remote_partition *rp, const struct remote_segment *s)
+/* An unfinished orphan is left to its uploader while that is alive: it may still write objects,
+ * and only the record lets it find them after a crash. */
+static bool orphan_is_ours(const struct remote_partition *rp, const struct remote_segment *s)
 {
-	const struct image *image = rp->remote->shard->image;
+	const struct shard *shard = rp->remote->shard;
 
-	if (image_topic_by_id(image, rp->key.topic_id))
-		return s->image_offset <= image_offset(image);
-	return rp->topic_image_offset <= image_offset(image);
+	if (s->state == REMOTE_COPY_STARTED && s->image_offset != IMAGE_OFFSET_UNKNOWN) {
+		const struct image_broker *uploader = image_broker(shard->image, s->broker_id);
+
+		if (uploader && !uploader->fenced)
+			return s->broker_id == shard->broker->node_id;
+	}
+	return rp->expired_view.is_cleaner;
 }
 
-static bool segment_is_obsolete(const struct remote_partition *rp, const struct partition *p,
-				enum role role, const struct remote_segment *s)
+static bool segment_is_obsolete(const struct remote_partition *rp, const struct partition *leader,
+				const struct remote_segment *s)
 {
 	if (s->state == REMOTE_DELETE_FINISHED || upload_has_segment(rp->upload, s->id))
 		return false;
-	if (s->is_abandoned || (s->state == REMOTE_DELETE_STARTED && role != ROLE_NONE))
+	if (s->is_abandoned)
 		return true;
-	if (role == ROLE_CLEANER)
-		return cleaner_may_delete(rp, s);
-	return role == ROLE_LEADER && leader_may_delete(rp, p, s);
+	if (s->image_offset <= rp->expired_view.orphan_image_offset)
+		return orphan_is_ours(rp, s);
+	return leader && leader_may_delete(rp, leader, s);
 }
 
-static void deletion_start(struct remote_partition *rp, const struct partition *p, enum role role)
+static void deletion_start(struct remote_partition *rp, const struct partition *leader)
 {
 	struct deletion *d = NULL;
 	bool is_recorded = true;
@@ -174,7 +168,7 @@ static void deletion_start(struct remote_partition *rp, const struct partition *
 	     i++) {
 		const struct remote_segment *s = rp->catalog.segments[i];
 
-		if (!segment_is_obsolete(rp, p, role, s))
+		if (!segment_is_obsolete(rp, leader, s))
 			continue;
 		if (!d)
 			d = xcalloc(1, sizeof(*d));
@@ -185,7 +179,6 @@ static void deletion_start(struct remote_partition *rp, const struct partition *
 		return;
 	rp->deletion = d;
 	d->rp = rp;
-	d->is_pending_cleanup = role == ROLE_CLEANER;
 	d->write.done = deletion_submit;
 	if (is_recorded)
 		deletion_submit(&d->write);
@@ -195,25 +188,17 @@ static void deletion_start(struct remote_partition *rp, const struct partition *
 
 /* ---- Retention ------------------------------------------------------------------------------- */
 
-/* An earlier leader may have deleted segments before this replica learned of its log start. */
-static int64_t start_after_deletions(const struct remote_partition *rp, const struct partition *p)
-{
-	struct lineage lineage = remote_lineage(p);
-	int64_t offset = MIN(rp->catalog.deleted_end_offset, log_local_start_offset(p->log));
-	struct piece first = {0};
-
-	if (catalog_find(&rp->catalog, &lineage, log_start_offset(p->log), &first))
-		offset = MIN(offset, first.offset);
-	return MAX(offset, log_start_offset(p->log));
-}
-
+/* The replica may have missed an earlier leader's log start, or a time when tiering was off. So the
+ * log start first moves past the deleted copies. */
 static void expire_retain(const struct remote_partition *rp, struct partition *p)
 {
 	const struct tier_config *c = p->tier;
 	struct lineage lineage = remote_lineage(p);
 	struct log_backlog local = log_backlog(p->log);
 	struct remote_retention retention = {
-		.start_offset = start_after_deletions(rp, p),
+		.start_offset = catalog_start_after_deletions(&rp->catalog, &lineage,
+							      log_start_offset(p->log),
+							      log_local_start_offset(p->log)),
 		.end_offset = log_copied_end_offset(p->log),
 		.min_timestamp = INT64_MIN,
 		.bytes_max = INT64_MAX,
@@ -249,25 +234,44 @@ static void epochs_restore(const struct remote_partition *rp, struct partition *
 	free(epochs);
 }
 
-static enum role expire_role(const struct remote_partition *rp, const struct partition *p)
+/* NULL unless this broker leads the partition, which need not be tiered any more. */
+static const struct partition *local_leader(const struct remote_partition *rp)
 {
-	const struct shard *shard = rp->remote->shard;
-	const struct image_topic *topic = image_topic_by_id(shard->image, rp->key.topic_id);
-	const struct image_partition *metadata = image_partition(topic, rp->key.index);
-	struct topic_config config;
+	const struct partition *p =
+		replica_set_find(rp->remote->shard->replicas, rp->key.topic_id, rp->key.index);
 
-	if (p)
-		return partition_is_leader(p) ? ROLE_LEADER : ROLE_NONE;
-	if (!topic)
-		return metadata_topic_is_led_here(rp->remote, rp->key) ? ROLE_CLEANER : ROLE_NONE;
-	/* Tiering may be enabled again at any time, and the leader must then know which copies are
-	 * about to be deleted. */
-	if (!metadata || metadata->leader != shard->broker->node_id)
-		return ROLE_NONE;
-	if (!remote_topic_config(rp, &config) || config.remote_storage_enable ||
-	    !config.remote_log_delete_on_disable)
-		return ROLE_NONE;
-	return ROLE_CLEANER;
+	return p && p->log && partition_is_leader(p) ? p : NULL;
+}
+
+/* Nothing tells whether Apache Kafka has uploaded a copy before or after tiering was disabled, so
+ * only the deletion of the topic makes it an orphan. */
+static int64_t orphan_image_offset(const struct remote_partition *rp)
+{
+	const struct image *image = rp->remote->shard->image;
+	const struct image_topic *topic = image_topic_by_id(image, rp->key.topic_id);
+	const struct image_config *config;
+
+	if (!topic) /* an older image says nothing about it */
+		return rp->topic_image_offset <= image_offset(image) ? IMAGE_OFFSET_UNKNOWN : -1;
+	config = image_config(image, CONFIG_RESOURCE_TOPIC, topic->name);
+	if (!config || config->tiered_offset < 0)
+		return image_offset(image);
+	return config->tiered_offset - 1;
+}
+
+/* Returns whether it has changed. */
+static bool view_update(struct remote_partition *rp)
+{
+	const struct partition *leader = local_leader(rp);
+	const struct expire_view old = rp->expired_view;
+	struct expire_view *view = &rp->expired_view;
+
+	view->start_offset = leader ? log_start_offset(leader->log) : -1;
+	view->orphan_image_offset = orphan_image_offset(rp);
+	view->is_cleaner = metadata_topic_is_led_here(rp->remote, rp->key);
+	return view->start_offset != old.start_offset ||
+	       view->orphan_image_offset != old.orphan_image_offset ||
+	       view->is_cleaner != old.is_cleaner;
 }
 
 void expire_step(struct remote_partition *rp, struct partition *p)
@@ -275,23 +279,16 @@ void expire_step(struct remote_partition *rp, struct partition *p)
 	const struct config *config = rp->remote->shard->config;
 	int64_t interval_ms = config_i64(config, CONFIG_REMOTE_LOG_MANAGER_TASK_INTERVAL_MS);
 	int64_t now_ms = remote_now_ms(rp->remote);
-	enum role role = expire_role(rp, p);
 
-	if (now_ms < rp->expire_at_ms && (int)role == rp->expired_role &&
-	    (role != ROLE_LEADER || log_start_offset(p->log) == rp->expired_start_offset))
+	if (!view_update(rp) && now_ms < rp->expire_at_ms)
 		return;
 	rp->expire_at_ms = now_ms + MIN(interval_ms, (int64_t)INT32_MAX);
-	rp->expired_role = (int)role;
 	if (p)
 		epochs_restore(rp, p);
-	if (p && role == ROLE_LEADER) {
+	if (p && partition_is_leader(p))
 		expire_retain(rp, p);
-		if (!p->log)
-			return;
-		rp->expired_start_offset = log_start_offset(p->log);
-	}
 	if (!backoff_is_over(&rp->deletion_backoff, rp->remote))
 		rp->expire_at_ms = MIN(rp->expire_at_ms, rp->deletion_backoff.until_ms);
 	else if (!rp->deletion)
-		deletion_start(rp, p, role);
+		deletion_start(rp, local_leader(rp));
 }

@@ -1,11 +1,11 @@
 /* The records of __remote_log_metadata: one that describes a segment when its copy starts, and one
  * for each later state.
  *
- * kavka adds a header, which Apache Kafka ignores: the offset of a metadata image in which the
- * topic was tiered. A topic that is missing from an image at least as new was deleted. Without the
- * header, it could also be one that the reader has not heard of yet. The offset follows the id of
- * this topic: in a record that was copied from another cluster, it means nothing. Deletions have
- * the header too, so that after a restart they continue with the segments of Apache Kafka.
+ * kavka adds a header, which Apache Kafka ignores: the offset of a metadata image. In the first
+ * record it is the uploader's, which tells from which period of tiering the copy is. In the others
+ * it is any image that had the topic. A topic that is missing from an image at least as new was
+ * deleted; without the header, it could also be one that the reader has not heard of yet. The
+ * offset follows the id of this topic: in a record from another cluster, it means nothing.
  *
  * Source: RemoteLogMetadataSerde.java. */
 #include "remote/remote_int.h"
@@ -77,7 +77,6 @@ struct slice records_encode(const struct remote_partition *rp,
 			    enum remote_state state)
 {
 	bool is_start = state == REMOTE_COPY_STARTED;
-	bool has_header = is_start || state == REMOTE_DELETE_STARTED;
 	uint8_t image_offset[IMAGE_OFFSET_HEADER_BYTES];
 	const struct record_header header = {STR_LIT(IMAGE_OFFSET_HEADER),
 					     {.data = image_offset, .len = sizeof(image_offset)}};
@@ -91,14 +90,15 @@ struct slice records_encode(const struct remote_partition *rp,
 	out_init(&value, VALUE_BYTES_MAX);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		out_reset(&value);
-		put_be64(image_offset + sizeof(struct uuid), (uint64_t)segments[i]->image_offset);
+		put_be64(image_offset + sizeof(struct uuid),
+			 (uint64_t)(is_start ? segments[i]->image_offset : rp->topic_image_offset));
 		rc = is_start ? encode_start(rp, segments[i], &value)
 			      : encode_update(rp, segments[i], state, &value);
 		if (rc == 0)
 			rc = batch_builder_add(&builder, env_wall_ms(rp->remote->shard->env),
 					       SLICE_NULL,
 					       (struct slice){.data = value.data, .len = value.len},
-					       &header, has_header ? 1 : 0);
+					       &header, 1);
 	}
 	if (rc == 0)
 		rc = batch_builder_finish(&builder, NULL, &batch);
@@ -120,20 +120,27 @@ static struct remote_partition *partition_named(struct remote *remote, struct st
 	return remote_partition_of(remote, (struct partition_key){topic_id, index}, topic);
 }
 
-static int64_t image_offset_of(const struct remote_partition *rp, const struct record *record)
+static int64_t image_offset_of(const struct remote *remote, const struct record *record)
 {
 	struct record_header header;
-	struct topic_config config;
 	const uint8_t *pos = NULL;
 
 	while (record_header_next(record, &pos, &header))
 		if (str_is(header.key, IMAGE_OFFSET_HEADER) &&
 		    header.value.len == IMAGE_OFFSET_HEADER_BYTES &&
-		    memcmp(header.value.data, &rp->remote->topic.id, sizeof(struct uuid)) == 0)
+		    memcmp(header.value.data, &remote->topic.id, sizeof(struct uuid)) == 0)
 			return (int64_t)be64(header.value.data + sizeof(struct uuid));
-	if (remote_topic_config(rp, &config) && config.remote_storage_enable)
-		return image_offset(rp->remote->shard->image);
-	return INT64_MAX;
+	return IMAGE_OFFSET_UNKNOWN;
+}
+
+/* `offset` is that of a record's header. */
+static void note_topic_image(struct remote_partition *rp, int64_t offset)
+{
+	const struct image *image = rp->remote->shard->image;
+
+	if (image_topic_by_id(image, rp->key.topic_id))
+		offset = MIN(offset, image_offset(image));
+	rp->topic_image_offset = MIN(rp->topic_image_offset, offset);
 }
 
 static int epoch_entry_order(const void *a, const void *b)
@@ -163,8 +170,9 @@ static int apply_start(struct remote *remote, const struct remote_log_segment_me
 	s->start_offset = in->start_offset;
 	s->end_offset = in->end_offset + 1;
 	s->max_timestamp = in->max_timestamp_ms;
-	s->image_offset = image_offset_of(rp, record);
-	rp->topic_image_offset = MIN(rp->topic_image_offset, s->image_offset);
+	s->image_offset = image_offset_of(remote, record);
+	note_topic_image(rp, s->image_offset);
+	s->broker_id = in->broker_id;
 	s->size_bytes = in->segment_size_in_bytes;
 	s->has_txn_index = !in->txn_index_empty;
 	for (uint32_t i = 0; i < s->epoch_count; i++)
@@ -193,7 +201,7 @@ static int apply_update(struct remote *remote,
 		return 0;
 	if (state == REMOTE_COPY_FINISHED && in->custom_metadata.data)
 		s->custom_metadata = slice_copy(in->custom_metadata.data, in->custom_metadata.len);
-	rp->topic_image_offset = MIN(rp->topic_image_offset, image_offset_of(rp, record));
+	note_topic_image(rp, image_offset_of(remote, record));
 	rp->has_lost_copies |= state == REMOTE_DELETE_STARTED;
 	rp->expire_at_ms = 0;
 	return 0;

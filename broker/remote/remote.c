@@ -27,7 +27,7 @@ struct remote_partition *remote_partition_of(struct remote *remote, struct parti
 	rp = xcalloc(1, sizeof(*rp));
 	rp->remote = remote;
 	rp->key = key;
-	rp->topic_image_offset = INT64_MAX;
+	rp->topic_image_offset = IMAGE_OFFSET_UNKNOWN;
 	rp->topic = xstrndup(topic.data, topic.len);
 	catalog_init(&rp->catalog);
 	map_put(&remote->by_key, &rp->node, &rp->key, sizeof(rp->key));
@@ -58,7 +58,11 @@ struct partition *remote_replica(const struct remote_partition *rp)
 
 struct lineage remote_lineage(const struct partition *p)
 {
-	struct lineage lineage = {.end_offset = log_end_offset(p->log)};
+	struct lineage lineage = {
+		.end_offset = log_end_offset(p->log),
+		.first_image_offset = p->tier ? p->tier->tiered_offset : INT64_MAX,
+		.last_image_offset = image_offset(replica_set_image(p->set)),
+	};
 
 	lineage.epochs = log_epochs(p->log, &lineage.count);
 	return lineage;
@@ -75,20 +79,6 @@ struct tiered_segment remote_segment_name(const struct remote_partition *rp,
 		.id = segment->id,
 		.custom_metadata = segment->custom_metadata,
 	};
-}
-
-bool remote_topic_config(const struct remote_partition *rp, struct topic_config *out)
-{
-	const struct shard *shard = rp->remote->shard;
-	const struct image_topic *topic = image_topic_by_id(shard->image, rp->key.topic_id);
-	const struct image_config *overrides;
-
-	if (!topic)
-		return false;
-	overrides = image_config(shard->image, CONFIG_RESOURCE_TOPIC, topic->name);
-	config_topic(shard->config, overrides ? overrides->entries : NULL,
-		     overrides ? overrides->entry_count : 0, out);
-	return true;
 }
 
 void remote_count(const struct remote_partition *rp, enum remote_counter counter, int64_t amount)
@@ -158,7 +148,7 @@ void remote_partition_step(struct remote_partition *rp)
 	if (rp->remote->is_stopped || !metadata_topic_is_loaded(rp->remote, rp->key))
 		return;
 	/* Each of these may take the log offline. */
-	if (p && !deletion_is_pending_cleanup(rp->deletion))
+	if (p)
 		remote_update_copied(rp, p);
 	expire_step(rp, remote_replica(rp));
 	upload_step(rp, remote_replica(rp));

@@ -11,7 +11,9 @@
  *
  * Always:
  *  - A local segment is deleted only if finished copies have all its records.
- *  - A finished copy is deleted only below the log start, or with its topic's tiering.
+ *  - A finished copy is deleted only below the log start, or once its topic has been deleted or
+ *    its tiering disabled. No replica that knows of this relies on the copy, even if tiering has
+ *    been enabled again.
  *  - A remote record that cannot be read is an error for that read. It is never skipped.
  *  - No call waits for the store. A read that needs it returns nothing, and the partition's fetch
  *    waiters are woken when it is worth repeating.

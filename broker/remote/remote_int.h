@@ -61,6 +61,13 @@ struct cursor {
 	bool is_from_index;       /* `pos` is not verified yet */
 };
 
+/* What decides which copies this broker deletes. */
+struct expire_view {
+	int64_t start_offset;        /* of the log, if it leads the partition; else -1 */
+	int64_t orphan_image_offset; /* copies uploaded with images up to this one are orphans */
+	bool is_cleaner;
+};
+
 /* A partition that this shard would own, whether or not this broker has a replica of it. */
 struct remote_partition {
 	struct map_node node;
@@ -78,8 +85,8 @@ struct remote_partition {
 	struct uuid restore_id; /* of the segment that restore.c has chosen last */
 	int64_t restore_repeats_until_ms;
 	/* expire.c looks again at that time, or when one of the others has changed */
-	int64_t expire_at_ms, expired_start_offset;
-	int expired_role;
+	int64_t expire_at_ms;
+	struct expire_view expired_view;
 
 	struct cursor *cursors; /* CURSOR_COUNT of them, or NULL */
 	unsigned cursor_next;
@@ -107,8 +114,6 @@ struct lineage remote_lineage(const struct partition *p);
 /* Borrows from both. */
 struct tiered_segment remote_segment_name(const struct remote_partition *rp,
 					  const struct remote_segment *segment);
-/* False: the topic is not in the shard's image. */
-bool remote_topic_config(const struct remote_partition *rp, struct topic_config *out);
 void remote_count(const struct remote_partition *rp, enum remote_counter counter, int64_t amount);
 
 void backoff_fail(struct backoff *backoff, const struct remote *remote);
@@ -163,8 +168,6 @@ void upload_free(struct upload *upload);                              /* the sam
 
 void expire_step(struct remote_partition *rp, struct partition *p);
 void deletion_free(struct deletion *deletion); /* NULL is fine */
-/* Whether it may delete copies above the log start that the catalog still has. NULL is fine. */
-bool deletion_is_pending_cleanup(const struct deletion *deletion);
 
 void restore_step(struct remote_partition *rp, struct partition *p);
 

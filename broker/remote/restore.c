@@ -15,7 +15,10 @@
 
 static bool segment_is_suitable(const struct remote_segment *s, const struct partition *p)
 {
+	struct lineage lineage = remote_lineage(p);
+
 	return s->state == REMOTE_COPY_FINISHED && !s->was_restored &&
+	       lineage_admits(&lineage, s) &&
 	       s->end_offset >= p->follow->leader_local_start_offset &&
 	       s->end_offset > log_end_offset(p->log) &&
 	       remote_segment_last_epoch(s) <= p->leader_epoch;

@@ -224,6 +224,7 @@ struct tier_config {
 	enum log_tiering tiering;
 	int64_t retention_ms, retention_bytes; /* of local and remote records together */
 	int64_t copy_lag_ms, copy_lag_bytes;
+	int64_t tiered_offset; /* as in struct image_config */
 };
 
 struct partition {
@@ -467,6 +468,8 @@ MUST_USE int partition_restart_after_remote(struct partition *p, int64_t offset,
 /* The same follower asks its leader again what it needs. */
 void partition_resume_fetching(struct partition *p);
 struct replica_throttles *replica_set_throttles(struct replica_set *set);
+/* Borrows the last one that was applied. */
+const struct image *replica_set_image(const struct replica_set *set);
 
 /* ---- Other things a leader answers --------------------------------------------------------- */
 

@@ -8,12 +8,15 @@
 #define SAME_AS_RETENTION (-2)
 
 void partition_take_tier_config(struct partition *p, const struct topic_config *config,
-				struct log_config *out)
+				int64_t tiered_offset, struct log_config *out)
 {
 	bool has_store = config_bool(p->set->config, CONFIG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE);
 
 	p->refuses_remote = config->remote_storage_enable && !has_store;
 	p->was_tiered = config->remote_log_delete_on_disable && has_store;
+	/* Tiering was switched off and on between two images: the copies are gone. */
+	if (p->log && p->tier && p->tier->tiered_offset != tiered_offset)
+		log_set_copied_end_offset(p->log, 0);
 	free(p->tier);
 	p->tier = NULL;
 	if (!config->remote_storage_enable || !has_store || topic_is_internal(p->topic) ||
@@ -24,6 +27,7 @@ void partition_take_tier_config(struct partition *p, const struct topic_config *
 		.tiering = LOG_TIERING_READ_ONLY,
 		.retention_ms = config->cleanup_delete ? config->retention_ms : -1,
 		.retention_bytes = config->cleanup_delete ? config->retention_bytes : -1,
+		.tiered_offset = tiered_offset,
 	};
 	/* Compaction can come from a new broker default, which must not give up remote records. */
 	if (config->remote_log_copy_disable || config->cleanup_compact)
@@ -139,4 +143,9 @@ int partition_restart_after_remote(struct partition *p, int64_t offset, struct s
 struct replica_throttles *replica_set_throttles(struct replica_set *set)
 {
 	return set->throttles;
+}
+
+const struct image *replica_set_image(const struct replica_set *set)
+{
+	return set->image;
 }

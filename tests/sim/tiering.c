@@ -2,8 +2,12 @@
  * of them locally, a consumer reads from random offsets, and an operator moves the replicas. As
  * each record is a batch, it is stored exactly once if its number is its offset.
  *
+ * In half of the seeds, the topic first keeps all records locally while tiering is switched off and
+ * on, so that this discards none. Local retention begins with the last switch.
+ *
  * In the end, each replica in turn must serve all records from offset 0. Then come DeleteRecords,
- * the deletion of the topic, and an unclean election in a second topic.
+ * a switch that a broker misses, the deletion of the topic, and an unclean election in a second
+ * topic.
  *
  * No object may outlive its upload's failure or its topic. */
 #include "sim/clients.h"
@@ -28,6 +32,7 @@ struct tiering {
 	int64_t read_offset;
 	bool is_reading, reads_randomly;
 	int64_t listed_offset;
+	int64_t switches_until_us; /* 0: local retention applies from the start */
 	int64_t end_us;
 };
 
@@ -164,7 +169,7 @@ static void create(struct tiering *t, int16_t replica_count, const char *min_ins
 		{STR_LIT("remote.storage.enable"), STR_LIT("True ")},
 		{STR_LIT("remote.log.delete.on.disable"), STR_LIT("true")},
 		{STR_LIT("internal.segment.bytes"), STR_LIT("700")},
-		{STR_LIT("local.retention.bytes"), STR_LIT("700")},
+		{STR_LIT("local.retention.bytes"), str_of(t->switches_until_us ? "-1" : "700")},
 		{STR_LIT("file.delete.delay.ms"), STR_LIT("0")},
 		{STR_LIT("min.insync.replicas"), str_of(min_insync)},
 		{STR_LIT("unclean.leader.election.enable"), str_of(is_unclean)},
@@ -212,6 +217,55 @@ static void move_to_dir(struct tiering *t, unsigned dir)
 		   &request, ignore, t);
 }
 
+/* The arguments are names and values in turn, and NULL. */
+static void alter(struct tiering *t, const char *const *words)
+{
+	struct incremental_alter_configs_request_alterable_config configs[3] = {0};
+	struct incremental_alter_configs_request_alter_configs_resource resource = {
+		.resource_type = CONFIG_RESOURCE_TOPIC,
+		.resource_name = t->client.topic,
+		.configs = configs};
+	const struct incremental_alter_configs_request request = {.resources = &resource,
+								  .resources_count = 1};
+
+	for (; *words; words += 2) {
+		configs[resource.configs_count].name = str_of(words[0]);
+		configs[resource.configs_count++].value = str_of(words[1]);
+	}
+	client_ask(&t->client, client_any_broker(&t->client), API_INCREMENTAL_ALTER_CONFIGS, 1,
+		   &request, ignore, t);
+}
+#define ALTER(t, ...) alter(t, (const char *const[]){__VA_ARGS__, NULL})
+
+static bool has_config(const struct tiering *t, const char *name, const char *value)
+{
+	const struct image *image = checks_newest_image(t->client.sim);
+	const struct image_config *c =
+		image ? image_config(image, CONFIG_RESOURCE_TOPIC, t->client.topic) : NULL;
+
+	return c && str_is(image_config_value(c, str_of(name)), value);
+}
+
+/* The last switch makes the controller refuse any delayed request to disable. */
+static void switch_tiering(void *ctx)
+{
+	struct tiering *t = ctx;
+	struct sim *s = t->client.sim;
+	bool is_off = has_config(t, "remote.storage.enable", "false");
+
+	if (has_config(t, "local.retention.bytes", "700")) {
+		ALTER(t, "remote.storage.enable", "TRUE"); /* this is no switch */
+		return;
+	}
+	if (is_off && sim_now_us(s) >= t->switches_until_us)
+		ALTER(t, "remote.storage.enable", "true", "remote.log.delete.on.disable", "false",
+		      "local.retention.bytes", "700");
+	else
+		ALTER(t, "remote.storage.enable", is_off ? "true" : "false");
+	client_at(&t->client, 1 + (int64_t)world_below(&s->world, is_off ? 5000 : 400),
+		  switch_tiering, t);
+}
+
 static void operate(void *ctx)
 {
 	struct tiering *t = ctx;
@@ -254,6 +308,11 @@ void tiering_start(struct sim *s)
 	s->partitions = 1;
 	t->write_end = INT64_MAX;
 	t->is_writing = t->is_reading = t->reads_randomly = true;
+	if (world_below(&s->world, 2) == 0) {
+		t->switches_until_us =
+			sim_now_us(s) + (int64_t)(5 + world_below(&s->world, 10)) * 1000000;
+		client_at(&t->client, 4000, switch_tiering, t);
+	}
 	client_at(&t->client, 1, operate, t);
 	client_at(&t->client, 1, write_next, t);
 	client_at(&t->client, 1, read_next, t);
@@ -344,10 +403,10 @@ static void listed(void *owner, const void *response)
 		t->listed_offset = m->topics->partitions->offset;
 }
 
-static void check_timestamp(struct tiering *t, int64_t offset)
+static int64_t list_offset(struct tiering *t, int64_t timestamp)
 {
 	struct list_offsets_request_partition partition = {.current_leader_epoch = -1,
-							   .timestamp = FIRST_TIMESTAMP + offset};
+							   .timestamp = timestamp};
 	struct list_offsets_request_topic topic = {
 		.name = t->client.topic, .partitions = &partition, .partitions_count = 1};
 	const struct list_offsets_request request = {
@@ -357,7 +416,12 @@ static void check_timestamp(struct tiering *t, int64_t offset)
 	for (begin(t); t->listed_offset == INT64_MIN; wait_for(t, "ListOffsets"))
 		client_ask(&t->client, client_any_broker(&t->client), API_LIST_OFFSETS, 7, &request,
 			   listed, t);
-	if (t->listed_offset != offset)
+	return t->listed_offset;
+}
+
+static void check_timestamp(struct tiering *t, int64_t offset)
+{
+	if (list_offset(t, FIRST_TIMESTAMP + offset) != offset)
 		sim_fail(t->client.sim, "the timestamp of offset %" PRId64 " is found at %" PRId64,
 			 offset, t->listed_offset);
 }
@@ -420,6 +484,41 @@ static void stop(struct tiering *t, struct sim_node *n)
 		sim_node_stop(n);
 }
 
+static void set_config(struct tiering *t, const char *name, const char *value)
+{
+	int64_t until_us = sim_now_us(t->client.sim) + 1000000;
+
+	for (begin(t); !has_config(t, name, value); wait_for(t, "a new config"))
+		ALTER(t, name, value);
+	while (sim_now_us(t->client.sim) < until_us)
+		wait_for(t, "the repeated requests");
+}
+
+/* A replica is down while tiering is switched off and on. No old copy may remain, and as leader it
+ * must serve all records that had none. */
+static void check_missed_switch(struct tiering *t)
+{
+	struct sim *s = t->client.sim;
+	const struct node_list replicas = tiering_topic(t)->partitions->replicas;
+	struct sim_node *n = &s->node[replicas.ids[replicas.count - 1] - 1];
+	int64_t kept_offset = t->acked_end;
+	struct remote_status status;
+
+	set_config(t, "remote.log.delete.on.disable", "true");
+	stop(t, n);
+	set_config(t, "remote.storage.enable", "false");
+	set_config(t, "remote.storage.enable", "true");
+	sim_node_start(n);
+	elect(t, (int32_t)n->index + 1);
+	write_until(t, t->acked_end + ROUND_RECORDS);
+	await_uploads(t, &status);
+	if (status.remote_bytes > 700 * (ROUND_RECORDS / 5))
+		sim_fail(s, "copies from before the switch remain");
+	if (list_offset(t, LIST_EARLIEST) > kept_offset)
+		sim_fail(s, "the switch has moved the log start to %" PRId64, t->listed_offset);
+	read_from(t, t->listed_offset);
+}
+
 /* A replica that has missed uploaded records is elected, and writes others at their offsets. */
 static void check_unclean_election(struct sim *s)
 {
@@ -456,12 +555,13 @@ void tiering_end(struct sim *s)
 	struct tiering *t = s->tiering;
 	struct remote_status status;
 
-	for (begin(t); !tiering_topic(t);)
-		wait_for(t, "the topic");
+	for (begin(t); !has_config(t, "local.retention.bytes", "700");)
+		wait_for(t, "the topic and its last switch");
 	write_until(t, t->acked_end + ROUND_RECORDS);
 	await_uploads(t, &status);
 	check_all_leaders(t);
 	check_delete_records(t);
+	check_missed_switch(t);
 	check_delete_topic(t);
 	check_unclean_election(s);
 }

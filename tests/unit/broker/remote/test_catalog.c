@@ -12,7 +12,7 @@
 
 /* Epoch 0 from offset 0, epoch 2 from 150, to 400. */
 static const struct epoch_entry epochs[] = {{0, 0}, {2, 150}};
-static const struct lineage lineage = {epochs, ARRAY_LEN(epochs), 400};
+static const struct lineage lineage = {epochs, ARRAY_LEN(epochs), 400, 0, 0};
 
 static struct catalog catalog;
 
@@ -111,6 +111,31 @@ static void test_a_segment_is_used_only_as_far_as_its_history_matches(void **sta
 	assert_int_equal(covered_end(100), 400);
 }
 
+static void test_only_copies_from_this_period_of_tiering_count(void **state UNUSED)
+{
+	const struct lineage enabled_again = {epochs, ARRAY_LEN(epochs), 400, 50, 60};
+	const int64_t image_offsets[] = {49, 50, 60, IMAGE_OFFSET_UNKNOWN, 61};
+
+	for (int64_t i = 0; i < 5; i++)
+		finish(10 * i, 10 * i + 10, 0, -1)->image_offset = image_offsets[i];
+	assert_int_equal(catalog_covered_end(&catalog, &enabled_again, 0, INT64_MAX), 0);
+	assert_int_equal(catalog_covered_end(&catalog, &enabled_again, 10, INT64_MAX), 40);
+}
+
+static void test_the_log_start_passes_only_gaps_of_deleted_copies(void **state UNUSED)
+{
+	struct remote_segment *deleted = finish(0, 100, 0, -1);
+
+	finish(20, 40, 0, -1);
+	finish(60, 80, 0, -1);
+	assert_int_equal(catalog_start_after_deletions(&catalog, &lineage, 0, 300), 0);
+	assert_true(catalog_move(&catalog, deleted, REMOTE_DELETE_STARTED));
+	assert_int_equal(catalog_start_after_deletions(&catalog, &lineage, 20, 40), 20);
+	assert_int_equal(catalog_start_after_deletions(&catalog, &lineage, 20, 80), 60);
+	assert_int_equal(catalog_start_after_deletions(&catalog, &lineage, 0, 300), 100);
+	assert_int_equal(catalog_start_after_deletions(&catalog, &lineage, 120, 300), 120);
+}
+
 static void test_retention_by_time_and_by_size(void **state UNUSED)
 {
 	struct remote_retention r = {0, 400, INT64_MIN, INT64_MAX};
@@ -135,7 +160,7 @@ static void test_retention_by_time_and_by_size(void **state UNUSED)
 static void test_many_segments_come_and_go(void **state UNUSED)
 {
 	const int64_t count = 300000;
-	const struct lineage long_lineage = {epochs, 1, count};
+	const struct lineage long_lineage = {epochs, 1, count, 0, 0};
 
 	for (int64_t i = 0; i < count; i++)
 		finish(i, i + 1, 0, -1);
@@ -155,7 +180,7 @@ static void test_lost_epochs_are_restored_from_the_copies(void **state UNUSED)
 {
 	const struct epoch_entry kept[] = {{4, 20}, {5, 350}};
 	const struct epoch_entry expected[] = {{0, 20}, {2, 150}, {4, 300}, {5, 350}};
-	const struct lineage lost = {kept, ARRAY_LEN(kept), 400};
+	const struct lineage lost = {kept, ARRAY_LEN(kept), 400, 0, 0};
 	struct epoch_entry *restored;
 	size_t count;
 
@@ -184,6 +209,8 @@ int main(void)
 		TEST(test_repeated_and_late_records_change_nothing),
 		TEST(test_overlapping_segments_cover_together_but_not_across_a_gap),
 		TEST(test_a_segment_is_used_only_as_far_as_its_history_matches),
+		TEST(test_only_copies_from_this_period_of_tiering_count),
+		TEST(test_the_log_start_passes_only_gaps_of_deleted_copies),
 		TEST(test_retention_by_time_and_by_size),
 		TEST(test_lost_epochs_are_restored_from_the_copies),
 		TEST(test_many_segments_come_and_go),
