@@ -594,6 +594,15 @@ static void count_doomed(struct change *ch, struct controller_op *op, struct doo
 	map_fini(&topics);
 }
 
+static bool has_tiered_topic(const struct image *image)
+{
+	const struct image_config *c = image_config_next(image, NULL);
+
+	while (c && c->tiered_offset < 0)
+		c = image_config_next(image, c);
+	return c != NULL;
+}
+
 static struct refusal delete_topic(struct change *ch, struct controller_op *op,
 				   const struct doomed *d)
 {
@@ -601,6 +610,10 @@ static struct refusal delete_topic(struct change *ch, struct controller_op *op,
 	struct remove_topic_record r;
 	struct refusal refusal;
 
+	if (str_is(t->name, REMOTE_METADATA_TOPIC) && has_tiered_topic(uncommitted(ch)))
+		return REFUSED(KERR_INVALID_REQUEST, REMOTE_METADATA_TOPIC
+			       " is the index of the remote records, and cannot be deleted while a "
+			       "topic has remote.storage.enable=true.");
 	refusal = charge(op, t->partition_count);
 	if (refusal.error)
 		return refusal;

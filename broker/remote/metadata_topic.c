@@ -3,7 +3,10 @@
  *
  * A shard follows all its partitions, and keeps what concerns the partitions that it would own. So
  * a new replica has its metadata at once, and the segments of a deleted topic are not forgotten.
- * A request that fails is repeated at the next tick. */
+ * A request that fails is repeated at the next tick.
+ *
+ * If the topic is deleted or loses records, the shard forgets all copies and reads it again. It
+ * must not rely on a copy that no broker will know of after a restart. */
 #include "remote/remote_int.h"
 
 #include "base/mem.h"
@@ -23,9 +26,11 @@ struct feed {
 	struct node_item item;
 	int32_t index;
 	int32_t leader_epoch; /* of the leader that is asked */
-	struct uuid topic_id; /* that is asked for */
 	int64_t offset;
 	int32_t last_epoch; /* of the record before `offset`; -1: unknown */
+	/* It is loaded at this log end of the leader, whose high watermark may be out of date. */
+	int64_t load_end_offset;
+	int32_t load_leader_epoch; /* of that leader; -1: none has answered yet */
 	bool is_loaded, is_out_of_range;
 	int16_t error; /* the last one that was logged */
 };
@@ -147,7 +152,7 @@ static void produce_answered(struct node_queues *queues, struct list_node *sent,
 	if (rc < 0 || in->responses_count != 1 || in->responses->partition_responses_count != 1)
 		return;
 	result = in->responses->partition_responses;
-	if (result->error_code == KERR_NONE && write->partition < remote->topic.feed_count) {
+	if (result->error_code == KERR_NONE) {
 		write->offset = result->base_offset;
 		writes_complete(remote);
 	} else if (result->error_code != KERR_NOT_LEADER_OR_FOLLOWER) {
@@ -158,6 +163,12 @@ static void produce_answered(struct node_queues *queues, struct list_node *sent,
 
 /* ---- Reading --------------------------------------------------------------------------------- */
 
+static bool feed_needs_lookup(const struct feed *feed)
+{
+	return feed->is_out_of_range ||
+	       (!feed->is_loaded && feed->load_leader_epoch != feed->leader_epoch);
+}
+
 static void feed_send(struct remote *remote, struct feed *feed)
 {
 	const struct image_partition *metadata = partition_metadata(remote, feed->index);
@@ -166,8 +177,8 @@ static void feed_send(struct remote *remote, struct feed *feed)
 	if (list_linked(&feed->item.link) || !metadata || metadata->leader == NO_LEADER)
 		return;
 	feed->leader_epoch = metadata->leader_epoch;
-	node_queue_add(feed->is_out_of_range ? &topic->lookups : &topic->fetches, metadata->leader,
-		       &feed->item);
+	node_queue_add(feed_needs_lookup(feed) ? &topic->lookups : &topic->fetches,
+		       metadata->leader, &feed->item);
 }
 
 static void feed_failed(struct feed *feed, int16_t error)
@@ -178,6 +189,14 @@ static void feed_failed(struct feed *feed, int16_t error)
 		say_error("cannot read " REMOTE_METADATA_TOPIC "-%d at offset %" PRId64 ": %s",
 			  feed->index, feed->offset, kafka_error_name(error));
 	feed->error = error;
+}
+
+static void feed_note_loss(struct remote *remote, const struct feed *feed)
+{
+	say_error(REMOTE_METADATA_TOPIC "-%d has lost records below offset %" PRId64
+					": the remote segments that they describe cannot be read",
+		  feed->index, feed->offset);
+	remote->topic.has_lost_records = true;
 }
 
 static int feed_apply_batch(struct remote *remote, const struct feed *feed, const struct batch *b)
@@ -213,11 +232,7 @@ static bool feed_take(struct remote *remote, struct feed *feed,
 		return false;
 	}
 	if (in->diverging_epoch.epoch >= 0) {
-		feed->last_epoch = in->diverging_epoch.epoch;
-		feed->offset = MIN(feed->offset, in->diverging_epoch.end_offset);
-		say_error(REMOTE_METADATA_TOPIC "-%d has lost the records from offset %" PRId64
-						" on",
-			  feed->index, feed->offset);
+		feed_note_loss(remote, feed);
 		return false;
 	}
 	while ((rc = batch_next(&b, &records.data, &records.len)) == 1) {
@@ -232,7 +247,7 @@ static bool feed_take(struct remote *remote, struct feed *feed,
 		return false;
 	}
 	feed->error = KERR_NONE;
-	feed->is_loaded |= feed->offset >= in->high_watermark;
+	feed->is_loaded |= feed->offset >= feed->load_end_offset;
 	return true;
 }
 
@@ -242,7 +257,6 @@ static const void *fetch_build(struct node_queues *queues, struct list_node *wai
 	const struct remote *remote = CONTAINER_OF(queues, struct remote, topic.fetches);
 	struct fetch_request *request = WIRE_NEW(arena, fetch_request);
 	struct fetch_request_topic *topic = WIRE_NEW(arena, fetch_request_topic);
-	size_t count = 0;
 	struct feed *feed;
 
 	/* It reads up to the high watermark, and needs no ACL but CLUSTER_ACTION. */
@@ -253,15 +267,12 @@ static const void *fetch_build(struct node_queues *queues, struct list_node *wai
 	request->topics = topic;
 	request->topics_count = 1;
 	topic->topic_id = remote->topic.id;
-	for (const struct list_node *node = waiting->next; node != waiting; node = node->next)
-		count++;
-	topic->partitions = WIRE_ARRAY(arena, fetch_request_partition, count);
+	topic->partitions = WIRE_ARRAY(arena, fetch_request_partition, remote->topic.feed_count);
 	LIST_FOREACH (waiting, feed, struct feed, item.link) {
 		struct fetch_request_partition *out = &topic->partitions[topic->partitions_count++];
 
 		list_remove(&feed->item.link);
 		list_push_back(sent, &feed->item.link);
-		feed->topic_id = topic->topic_id;
 		out->partition = feed->index;
 		out->current_leader_epoch = feed->leader_epoch;
 		out->fetch_offset = feed->offset;
@@ -288,7 +299,6 @@ static void fetch_answered(struct node_queues *queues, struct list_node *sent, i
 
 		if (topic && i < topic->partitions_count &&
 		    topic->partitions[i].partition_index == feed->index &&
-		    uuid_eq(feed->topic_id, remote->topic.id) &&
 		    feed_take(remote, feed, &topic->partitions[i]))
 			feed_send(remote, feed);
 	}
@@ -296,93 +306,73 @@ static void fetch_answered(struct node_queues *queues, struct list_node *sent, i
 		writes_complete(remote);
 }
 
-/* Where a partition starts, if retention has deleted its first records. */
-static const void *lookup_build(struct node_queues *queues UNUSED, struct list_node *waiting,
+/* Where a partition ends, or where it starts if retention has deleted its first records. */
+static const void *lookup_build(struct node_queues *queues, struct list_node *waiting,
 				struct list_node *sent, struct arena *arena)
 {
-	struct feed *feed = LIST_FIRST(waiting, struct feed, item.link);
+	const struct remote *remote = CONTAINER_OF(queues, struct remote, topic.lookups);
 	struct list_offsets_request *request = WIRE_NEW(arena, list_offsets_request);
 	struct list_offsets_request_topic *topic = WIRE_NEW(arena, list_offsets_request_topic);
+	struct feed *feed;
 
-	list_remove(&feed->item.link);
-	list_push_back(sent, &feed->item.link);
 	request->replica_id = REPLICA_DEBUG;
 	request->topics = topic;
 	request->topics_count = 1;
 	topic->name = STR_LIT(REMOTE_METADATA_TOPIC);
-	topic->partitions = WIRE_NEW(arena, list_offsets_request_partition);
-	topic->partitions_count = 1;
-	topic->partitions->partition_index = feed->index;
-	topic->partitions->current_leader_epoch = feed->leader_epoch;
-	topic->partitions->timestamp = LIST_EARLIEST;
+	topic->partitions =
+		WIRE_ARRAY(arena, list_offsets_request_partition, remote->topic.feed_count);
+	LIST_FOREACH (waiting, feed, struct feed, item.link) {
+		struct list_offsets_request_partition *out =
+			&topic->partitions[topic->partitions_count++];
+
+		list_remove(&feed->item.link);
+		list_push_back(sent, &feed->item.link);
+		out->partition_index = feed->index;
+		out->current_leader_epoch = feed->leader_epoch;
+		out->timestamp = feed->is_out_of_range ? LIST_EARLIEST : LIST_LATEST;
+	}
 	return request;
 }
 
-static void lookup_answered(struct node_queues *queues UNUSED, struct list_node *sent, int rc,
+static void feed_take_lookup(struct remote *remote, struct feed *feed,
+			     const struct list_offsets_response_partition_response *in)
+{
+	if (in->error_code != KERR_NONE) {
+		feed_failed(feed, in->error_code);
+	} else if (!feed->is_out_of_range) {
+		feed->load_end_offset = in->offset;
+		feed->load_leader_epoch = feed->leader_epoch;
+		feed_send(remote, feed);
+	} else if (in->offset < feed->offset) {
+		feed_note_loss(remote, feed);
+	} else {
+		feed->offset = in->offset;
+		feed->last_epoch = -1;
+		feed->is_out_of_range = false;
+	}
+}
+
+static void lookup_answered(struct node_queues *queues, struct list_node *sent, int rc,
 			    const void *response)
 {
+	struct remote *remote = CONTAINER_OF(queues, struct remote, topic.lookups);
 	const struct list_offsets_response *in = response;
-	struct feed *feed = LIST_FIRST(sent, struct feed, item.link);
+	const struct list_offsets_response_topic_response *topic =
+		rc == 0 && in->topics_count == 1 ? in->topics : NULL;
+	struct list_node *node;
 
-	while (!list_empty(sent))
-		(void)list_pop_front(sent);
-	if (rc < 0 || in->topics_count != 1 || in->topics->partitions_count != 1)
-		return;
-	if (in->topics->partitions->error_code != KERR_NONE) {
-		feed_failed(feed, in->topics->partitions->error_code);
-		return;
+	for (int32_t i = 0; (node = list_pop_front(sent)) != NULL; i++) {
+		struct feed *feed = LIST_ENTRY(node, struct feed, item.link);
+
+		if (topic && i < topic->partitions_count &&
+		    topic->partitions[i].partition_index == feed->index)
+			feed_take_lookup(remote, feed, &topic->partitions[i]);
 	}
-	feed->offset = in->topics->partitions->offset;
-	feed->last_epoch = -1;
-	feed->is_out_of_range = false;
 }
 
 /* ---- Life ------------------------------------------------------------------------------------ */
 
-/* The topic has been created, perhaps again: earlier offsets mean nothing in it. */
-static void metadata_topic_reset(struct metadata_topic *topic, struct uuid id)
-{
-	struct metadata_write *write;
-
-	if (!uuid_is_zero(topic->id))
-		say_error(REMOTE_METADATA_TOPIC " was deleted: the existing remote segments cannot "
-						"be read after the next restart");
-	topic->id = id;
-	for (int32_t i = 0; i < topic->feed_count; i++) {
-		topic->feeds[i]->offset = 0;
-		topic->feeds[i]->last_epoch = -1;
-	}
-	LIST_FOREACH (&topic->writes, write, struct metadata_write, link)
-		write->offset = -1;
-}
-
-void metadata_topic_tick(struct remote *remote)
-{
-	struct metadata_topic *topic = &remote->topic;
-	const struct image_topic *metadata =
-		image_topic_by_name(remote->shard->image, STR_LIT(REMOTE_METADATA_TOPIC));
-	struct metadata_write *write;
-
-	if (!metadata)
-		return;
-	if (!uuid_eq(metadata->id, topic->id))
-		metadata_topic_reset(topic, metadata->id);
-	if (topic->feed_count < metadata->partition_count)
-		topic->feeds = xreallocarray(topic->feeds, (size_t)metadata->partition_count,
-					     sizeof(struct feed *));
-	for (; topic->feed_count < metadata->partition_count; topic->feed_count++) {
-		struct feed *feed = xmalloc(sizeof(*feed));
-
-		*feed = (struct feed){.index = topic->feed_count, .last_epoch = -1};
-		topic->feeds[topic->feed_count] = feed;
-	}
-	for (int32_t i = 0; i < topic->feed_count; i++)
-		feed_send(remote, topic->feeds[i]);
-	LIST_FOREACH (&topic->writes, write, struct metadata_write, link)
-		write_send(remote, write);
-}
-
-void metadata_topic_init(struct remote *remote)
+static void queues_init(struct remote *remote)
 {
 	static const char name[] = "remote-log-metadata";
 	static const struct node_queue_ops fetch_ops = {API_FETCH, 15, name, fetch_build,
@@ -396,8 +386,72 @@ void metadata_topic_init(struct remote *remote)
 	node_queues_init(&topic->fetches, remote->shard, &fetch_ops);
 	node_queues_init(&topic->lookups, remote->shard, &lookup_ops);
 	node_queues_init(&topic->produces, remote->shard, &produce_ops);
-	list_init(&topic->writes);
-	topic->compressor = compressor_new_budgeted();
+}
+
+/* Cancels all requests. */
+static void feeds_free(struct metadata_topic *topic)
+{
+	node_queues_fini(&topic->fetches);
+	node_queues_fini(&topic->lookups);
+	node_queues_fini(&topic->produces);
+	for (int32_t i = 0; i < topic->feed_count; i++)
+		free(topic->feeds[i]);
+	free(topic->feeds);
+	topic->feeds = NULL;
+	topic->feed_count = 0;
+}
+
+/* Starts over with the topic of that id, or with none. The writes are sent again. */
+static void metadata_topic_reset(struct remote *remote, struct uuid id)
+{
+	struct metadata_topic *topic = &remote->topic;
+	struct metadata_write *write;
+
+	if (!uuid_is_zero(topic->id) && !uuid_eq(topic->id, id))
+		say_error(REMOTE_METADATA_TOPIC
+			  " was deleted: the remote segments that it described cannot be read");
+	feeds_free(topic);
+	queues_init(remote);
+	topic->id = id;
+	topic->has_lost_records = false;
+	LIST_FOREACH (&topic->writes, write, struct metadata_write, link)
+		write->offset = -1;
+	remote_forget_copies(remote);
+}
+
+void metadata_topic_tick(struct remote *remote)
+{
+	struct metadata_topic *topic = &remote->topic;
+	const struct image_topic *metadata =
+		image_topic_by_name(remote->shard->image, STR_LIT(REMOTE_METADATA_TOPIC));
+	struct uuid id = metadata ? metadata->id : (struct uuid){0};
+	struct metadata_write *write;
+
+	if (!uuid_eq(id, topic->id) || topic->has_lost_records)
+		metadata_topic_reset(remote, id);
+	if (!metadata)
+		return;
+	if (topic->feed_count < metadata->partition_count)
+		topic->feeds = xreallocarray(topic->feeds, (size_t)metadata->partition_count,
+					     sizeof(struct feed *));
+	for (; topic->feed_count < metadata->partition_count; topic->feed_count++) {
+		struct feed *feed = xmalloc(sizeof(*feed));
+
+		*feed = (struct feed){
+			.index = topic->feed_count, .last_epoch = -1, .load_leader_epoch = -1};
+		topic->feeds[topic->feed_count] = feed;
+	}
+	for (int32_t i = 0; i < topic->feed_count; i++)
+		feed_send(remote, topic->feeds[i]);
+	LIST_FOREACH (&topic->writes, write, struct metadata_write, link)
+		write_send(remote, write);
+}
+
+void metadata_topic_init(struct remote *remote)
+{
+	queues_init(remote);
+	list_init(&remote->topic.writes);
+	remote->topic.compressor = compressor_new_budgeted();
 }
 
 void metadata_topic_fini(struct remote *remote)
@@ -405,14 +459,9 @@ void metadata_topic_fini(struct remote *remote)
 	struct metadata_topic *topic = &remote->topic;
 	struct list_node *node;
 
-	node_queues_fini(&topic->fetches);
-	node_queues_fini(&topic->lookups);
-	node_queues_fini(&topic->produces);
+	feeds_free(topic);
 	while ((node = list_pop_front(&topic->writes)) != NULL)
 		slice_unref(&LIST_ENTRY(node, struct metadata_write, link)->batch);
-	for (int32_t i = 0; i < topic->feed_count; i++)
-		free(topic->feeds[i]);
-	free(topic->feeds);
 	compressor_free(topic->compressor);
 	*topic = (struct metadata_topic){0};
 }

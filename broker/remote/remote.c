@@ -141,6 +141,20 @@ static void remote_update_copied(struct remote_partition *rp, struct partition *
 		partition_set_copied(p, offset);
 }
 
+void remote_forget_copies(struct remote *remote)
+{
+	struct remote_partition *rp;
+
+	LIST_FOREACH (&remote->partitions, rp, struct remote_partition, link) {
+		struct partition *p = remote_replica(rp);
+
+		catalog_fini(&rp->catalog);
+		catalog_init(&rp->catalog);
+		if (p)
+			partition_set_copied(p, 0);
+	}
+}
+
 void remote_partition_step(struct remote_partition *rp)
 {
 	struct partition *p = remote_replica(rp);

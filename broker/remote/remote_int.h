@@ -31,6 +31,7 @@ struct metadata_topic {
 	struct uuid id;      /* zero: there is none yet */
 	struct feed **feeds; /* one for each of its partitions */
 	int32_t feed_count;
+	bool has_lost_records; /* the next tick starts over */
 	struct node_queues fetches, lookups, produces;
 	struct list_node writes;
 	struct compressor *compressor;
@@ -105,6 +106,8 @@ static inline int64_t remote_now_ms(const struct remote *remote)
 /* Creates it if it is missing. It is freed by a tick at which nothing refers to it. */
 struct remote_partition *remote_partition_of(struct remote *remote, struct partition_key key,
 					     struct str topic);
+/* Empties the catalogs, and tells the logs that they have no copies. */
+void remote_forget_copies(struct remote *remote);
 /* Does what is due. */
 void remote_partition_step(struct remote_partition *rp);
 /* NULL unless this broker has a replica that is open and tiered. */

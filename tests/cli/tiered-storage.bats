@@ -301,9 +301,11 @@ has_no_objects()
 	got "$T" | cmp - <(seq 10)
 }
 
-@test "tiered storage: no broker default makes the metadata topic lose records" {
+@test "tiered storage: the metadata topic is not deleted, and no broker default shortens it" {
 	create
 	put_remote 1 1
+	run ! k topics --delete --topic __remote_log_metadata
+	[[ $output == *"cannot be deleted while a topic has remote.storage.enable=true"* ]]
 	run k configs --describe --topic __remote_log_metadata
 	for config in retention.ms=-1 retention.bytes=-1 unclean.leader.election.enable=false; do
 		[[ $output == *"$config "* ]]

@@ -550,6 +550,20 @@ static void check_unclean_election(struct sim *s)
 	check_delete_topic(t);
 }
 
+/* The brokers create it again, and must not keep their positions in the old one. */
+static void delete_metadata_topic(struct sim *s)
+{
+	struct tiering *t = tiering_new(s, REMOTE_METADATA_TOPIC);
+	struct delete_topics_request_delete_topic_state topic = {.topic_id = tiering_topic(t)->id};
+	const struct delete_topics_request request = {
+		.topics = &topic, .topics_count = 1, .timeout_ms = 3000};
+
+	for (begin(t); tiering_topic(t) && uuid_eq(tiering_topic(t)->id, topic.topic_id);
+	     wait_for(t, "its deletion"))
+		client_ask(&t->client, client_any_broker(&t->client), API_DELETE_TOPICS, 6,
+			   &request, ignore, t);
+}
+
 void tiering_end(struct sim *s)
 {
 	struct tiering *t = s->tiering;
@@ -563,5 +577,7 @@ void tiering_end(struct sim *s)
 	check_delete_records(t);
 	check_missed_switch(t);
 	check_delete_topic(t);
+	if (world_below(&s->world, 2) == 0)
+		delete_metadata_topic(s);
 	check_unclean_election(s);
 }
