@@ -24,6 +24,7 @@ struct deletion {
 
 	/* The store's thread has these while it works. */
 	struct env_work work;
+	struct markers markers;
 	struct remote_segment *segments[DELETION_SEGMENTS_MAX]; /* copies; the deleted ones first */
 	size_t count, deleted_count;
 	struct err err;
@@ -57,6 +58,9 @@ static void deletion_run(struct env_work *work)
 	struct remote_store *store = d->rp->remote->store;
 	int rc = 0;
 
+	work->rc = markers_check(&d->markers, store, &d->err);
+	if (work->rc < 0)
+		return;
 	for (size_t i = 0; i < d->count && rc != E_UNREACHABLE && rc != E_INTERRUPTED; i++) {
 		struct remote_segment *s = d->segments[i];
 		struct tiered_segment name = remote_segment_name(d->rp, s);
@@ -103,6 +107,7 @@ static void deletion_submit(struct metadata_write *write)
 	struct deletion *d = CONTAINER_OF(write, struct deletion, write);
 	struct remote *remote = d->rp->remote;
 
+	d->markers = markers_current(remote);
 	d->work = (struct env_work){.run = deletion_run, .done = deletion_done};
 	remote->store->submit(remote->store, remote->shard, REMOTE_POOL_DELETE, &d->work);
 }

@@ -56,6 +56,14 @@ bool metadata_topic_is_loaded(const struct remote *remote, struct partition_key 
 	return feed && feed->is_loaded;
 }
 
+bool metadata_topic_is_all_loaded(const struct remote *remote)
+{
+	for (int32_t i = 0; i < remote->topic.feed_count; i++)
+		if (!remote->topic.feeds[i]->is_loaded)
+			return false;
+	return true;
+}
+
 bool metadata_topic_is_led_here(const struct remote *remote, struct partition_key key)
 {
 	const struct feed *feed = feed_of(remote, key);
@@ -413,6 +421,7 @@ static void metadata_topic_reset(struct remote *remote, struct uuid id)
 	feeds_free(topic);
 	queues_init(remote);
 	topic->id = id;
+	topic->min_uploader_id = NO_UPLOADER;
 	topic->has_lost_records = false;
 	LIST_FOREACH (&topic->writes, write, struct metadata_write, link)
 		write->offset = -1;
@@ -450,6 +459,7 @@ void metadata_topic_tick(struct remote *remote)
 void metadata_topic_init(struct remote *remote)
 {
 	queues_init(remote);
+	remote->topic.min_uploader_id = NO_UPLOADER;
 	list_init(&remote->topic.writes);
 	remote->topic.compressor = compressor_new_budgeted();
 }

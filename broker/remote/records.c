@@ -193,15 +193,18 @@ static int apply_update(struct remote *remote,
 		partition_named(remote, name->name, name->id, name->partition);
 	struct remote_segment *s =
 		rp ? catalog_get(&rp->catalog, in->remote_log_segment_id.id) : NULL;
+	int64_t image_offset = image_offset_of(remote, record);
 	int8_t state = in->remote_log_segment_state;
 
 	if (state < REMOTE_COPY_STARTED || state > REMOTE_DELETE_FINISHED)
 		return err_set(err, E_MALFORMED, "unknown segment state %d", state);
+	if (state == REMOTE_COPY_FINISHED && image_offset != IMAGE_OFFSET_UNKNOWN)
+		remote->topic.min_uploader_id = MIN(remote->topic.min_uploader_id, in->broker_id);
 	if (!s || !catalog_move(&rp->catalog, s, (enum remote_state)state))
 		return 0;
 	if (state == REMOTE_COPY_FINISHED && in->custom_metadata.data)
 		s->custom_metadata = slice_copy(in->custom_metadata.data, in->custom_metadata.len);
-	note_topic_image(rp, image_offset_of(remote, record));
+	note_topic_image(rp, image_offset);
 	rp->has_lost_copies |= state == REMOTE_DELETE_STARTED;
 	rp->expire_at_ms = 0;
 	return 0;

@@ -161,13 +161,15 @@ void remote_partition_step(struct remote_partition *rp)
 
 	if (rp->remote->is_stopped || !metadata_topic_is_loaded(rp->remote, rp->key))
 		return;
-	/* Each of these may take the log offline. */
-	if (p)
-		remote_update_copied(rp, p);
-	expire_step(rp, remote_replica(rp));
-	upload_step(rp, remote_replica(rp));
-	restore_step(rp, remote_replica(rp));
-	p = remote_replica(rp);
+	if (store_is_verified(rp->remote)) {
+		/* Each of these may take the log offline. */
+		if (p)
+			remote_update_copied(rp, p);
+		expire_step(rp, remote_replica(rp));
+		upload_step(rp, remote_replica(rp));
+		restore_step(rp, remote_replica(rp));
+		p = remote_replica(rp);
+	}
 	if (p && rp->is_awaited) {
 		rp->is_awaited = false;
 		partition_notify(p);
@@ -194,6 +196,7 @@ static void remote_tick(struct timer *timer)
 	    !image_topic_by_name(shard->image, STR_LIT(REMOTE_METADATA_TOPIC)))
 		control_auto_create(shard, STR_LIT(REMOTE_METADATA_TOPIC));
 	metadata_topic_tick(remote);
+	store_check_tick(remote);
 	cache_tick(remote);
 	LIST_FOREACH (&remote->partitions, rp, struct remote_partition, link) {
 		if (remote_partition_is_unused(rp))

@@ -14,6 +14,7 @@
  *  - A finished copy is deleted only below the log start, or once its topic has been deleted or
  *    its tiering disabled. No replica that knows of this relies on the copy, even if tiering has
  *    been enabled again.
+ *  - A broker that does not see the cluster's store uploads and deletes nothing.
  *  - A remote record that cannot be read is an error for that read. It is never skipped.
  *  - No call waits for the store. A read that needs it returns nothing, and the partition's fetch
  *    waiters are woken when it is worth repeating.

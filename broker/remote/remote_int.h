@@ -16,6 +16,7 @@
 #define BLOCK_BYTES ((int64_t)2 << 20)
 #define CURSOR_COUNT 8
 #define RECYCLED_COUNT 8
+#define NO_UPLOADER INT32_MAX
 
 struct cache {
 	struct map blocks;
@@ -31,10 +32,32 @@ struct metadata_topic {
 	struct uuid id;      /* zero: there is none yet */
 	struct feed **feeds; /* one for each of its partitions */
 	int32_t feed_count;
+	int32_t min_uploader_id; /* of the kavka brokers that have finished a copy */
 	bool has_lost_records; /* the next tick starts over */
 	struct node_queues fetches, lookups, produces;
 	struct list_node writes;
 	struct compressor *compressor;
+};
+
+struct backoff {
+	int64_t until_ms, delay_ms;
+};
+
+/* What identifies the cluster's store; see marker.c. */
+struct markers {
+	struct uuid topic_id; /* of __remote_log_metadata */
+	int32_t reference_id; /* of a broker, or NO_UPLOADER */
+};
+
+struct store_check {
+	struct markers passed;
+	struct backoff backoff;
+	bool is_running;
+
+	/* The store's thread has these while it works. */
+	struct env_work work;
+	struct markers pending;
+	struct err err;
 };
 
 struct remote {
@@ -45,11 +68,8 @@ struct remote {
 	struct map by_key;
 	struct list_node partitions;
 	struct metadata_topic topic;
+	struct store_check check;
 	struct cache cache;
-};
-
-struct backoff {
-	int64_t until_ms, delay_ms;
 };
 
 /* What a reader has read last, and where it is likely to continue. */
@@ -143,6 +163,7 @@ void metadata_topic_fini(struct remote *remote);
 void metadata_topic_tick(struct remote *remote);
 /* Whether the records of that partition have been read to their end once. */
 bool metadata_topic_is_loaded(const struct remote *remote, struct partition_key key);
+bool metadata_topic_is_all_loaded(const struct remote *remote);
 bool metadata_topic_is_led_here(const struct remote *remote, struct partition_key key);
 
 /* The caller's memory until `done`. */
@@ -162,6 +183,20 @@ struct metadata_write {
 void metadata_topic_write(struct remote_partition *rp, struct metadata_write *write,
 			  struct remote_segment *const *segments, size_t count,
 			  enum remote_state state);
+
+/* ---- marker.c -------------------------------------------------------------------------------- */
+
+void store_check_tick(struct remote *remote);
+/* Whether the store has been the cluster's once. No task runs before that. */
+bool store_is_verified(const struct remote *remote);
+struct markers markers_current(const struct remote *remote);
+
+/* These two block. E_NOT_FOUND: it is not the cluster's store now. */
+MUST_USE int markers_check(const struct markers *markers, struct remote_store *store,
+			   struct err *err);
+/* The same before an upload by that broker. */
+MUST_USE int markers_add(const struct markers *markers, struct remote_store *store,
+			 int32_t broker_id, struct err *err);
 
 /* ---- The tasks; `p` is remote_replica() ------------------------------------------------------ */
 

@@ -32,6 +32,9 @@ struct remote_store {
 	/* Gives a buffer of the size of the index. */
 	int (*read_index)(struct remote_store *store, const struct tiered_segment *segment,
 			  enum tiered_index index, struct buf **out, struct err *err);
+	/* Keeps a marker object from expiring. A missing one is created, or is E_NOT_FOUND. */
+	int (*keep_marker)(struct remote_store *store, const char *name, bool creates,
+			   struct err *err);
 };
 
 #endif

@@ -26,6 +26,7 @@ struct upload {
 
 	/* The store's thread has these while it works. */
 	struct env_work work;
+	struct markers markers;
 	struct log_export export;
 	struct err err;
 };
@@ -51,6 +52,7 @@ static void upload_submit(struct upload *u, enum remote_pool pool, void (*run)(s
 	struct remote *remote = u->rp->remote;
 
 	u->is_busy = true;
+	u->markers = markers_current(remote);
 	u->err = (struct err){0};
 	u->work = (struct env_work){.run = run, .done = done};
 	remote->store->submit(remote->store, remote->shard, pool, &u->work);
@@ -139,7 +141,10 @@ static int copy_upload(struct upload *u, struct tiered_upload *upload)
 		.epoch_count = s->epoch_count,
 	};
 	out_init(&custom, CUSTOM_METADATA_BYTES_MAX);
-	rc = remote->store->upload(remote->store, remote->shard->env, upload, &custom, &u->err);
+	rc = markers_add(&u->markers, remote->store, upload->metadata.broker_id, &u->err);
+	if (rc == 0)
+		rc = remote->store->upload(remote->store, remote->shard->env, upload, &custom,
+					   &u->err);
 	if (rc == 0 && custom.len > 0)
 		s->custom_metadata = slice_copy(custom.data, custom.len);
 	out_fini(&custom);

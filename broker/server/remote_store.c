@@ -1,7 +1,7 @@
 #include "server/remote_store.h"
 
 #include "base/budget.h"
-#include "base/env.h"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "server/shard_int.h"
@@ -12,6 +12,8 @@
 #define STACK_BYTES ((size_t)512 << 10)
 /* A reader needs that of its segment for every block. */
 #define MANIFEST_COUNT 256
+/* A bucket's lifecycle rule may delete objects from the age of a day on. */
+#define MARKER_AGE_MS_MAX (3600 * 1000)
 
 struct job {
 	struct list_node link;
@@ -237,45 +239,36 @@ static int store_read_index(struct remote_store *base, const struct tiered_segme
 	return rc;
 }
 
+static int store_keep_marker(struct remote_store *base, const char *name, bool creates,
+			     struct err *err)
+{
+	static const char text[] = "kavka's brokers recognize their store by this object.\n";
+	const struct object_piece piece = {.data = text, .len = sizeof(text) - 1};
+	const struct tiered_store *tiered = store_of(base)->tiered;
+	char *key = xasprintf("%s%s", tiered->key_prefix, name);
+	struct object_info info;
+	int rc = object_stat(tiered->objects, key, &info, NULL, creates ? NULL : err);
+
+	if (rc < 0 && creates)
+		rc = object_put(tiered->objects, key, &piece, 1, NULL, err);
+	else if (rc == 0 && info.modified_ms < clock_wall_ms() - MARKER_AGE_MS_MAX)
+		(void)!object_put(tiered->objects, key, &piece, 1, NULL, NULL); /* or next time */
+	free(key);
+	return rc;
+}
+
 /* ---- Life ------------------------------------------------------------------------------------ */
-
-static int metadata_replica_visit(void *ctx, const char *name, bool is_dir)
-{
-	bool *is_found = ctx;
-
-	*is_found |= is_dir && strncmp(name, REMOTE_METADATA_TOPIC "-",
-				       strlen(REMOTE_METADATA_TOPIC "-")) == 0;
-	return *is_found;
-}
-
-/* Whether a log directory has a replica of the topic that the first tiered topic creates. */
-static bool store_has_been_used(const struct config *config)
-{
-	size_t count;
-	const char *const *paths = config_list(config, CONFIG_LOG_DIRS, &count);
-	bool is_found = false;
-	struct env env;
-
-	env_posix_init(&env);
-	for (size_t i = 0; i < count && !is_found; i++)
-		(void)env.ops->list(&env, paths[i], metadata_replica_visit, &is_found);
-	return is_found;
-}
 
 static int store_open_tiered(struct tiered_store **out, const struct config *config,
 			     struct err *err)
 {
-	/* A directory that has vanished is probably not mounted. Uploads to a new one would be lost
-	 * when the real one returns. */
-	bool is_used = store_has_been_used(config);
 	struct props settings;
 	const struct tiered_options options = {
 		.url = config_str(config, CONFIG_KAVKA_REMOTE_STORAGE_URL),
 		.settings = &settings,
 		.settings_prefix =
 			config_str(config, CONFIG_REMOTE_LOG_STORAGE_MANAGER_IMPL_PREFIX),
-		.creates_directory = !is_used,
-		.awaits_directory = is_used,
+		.creates_directory = true, /* remote/marker.c notices if that is a mistake */
 	};
 	int rc;
 
@@ -305,7 +298,7 @@ int remote_store_open(struct remote_store **out, const struct config *config, st
 		return rc;
 	store = xcalloc(1, sizeof(*store));
 	store->base = (struct remote_store){store_submit, store_upload, store_remove,
-					    store_read_log, store_read_index};
+					    store_read_log, store_read_index, store_keep_marker};
 	store->tiered = tiered;
 	rc = uv_mutex_init(&store->lock);
 	for (int i = 0; rc == 0 && i < REMOTE_POOL_COUNT; i++) {

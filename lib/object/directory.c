@@ -516,7 +516,7 @@ int object_directory_open(struct object_store **out, const char *path,
 		rc = env.ops->stat(&env, path, &root);
 	if (rc == 0 && !root.is_dir)
 		rc = -ENOTDIR;
-	if (rc < 0 && !(rc == -ENOENT && options->awaits_directory))
+	if (rc < 0)
 		return err_sys(err, rc, "%s", path);
 
 	struct directory *dir = xcalloc(1, sizeof(*dir));

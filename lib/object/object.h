@@ -40,7 +40,6 @@ enum object_addressing {
 /* Zero selects the default of each field. */
 struct object_options {
 	bool creates_directory;
-	bool awaits_directory; /* a missing one is an outage, and does not fail the open */
 
 	/* S3 only */
 	const char *endpoint; /* that of aws_s3_settings_read(), or AWS */

@@ -200,7 +200,6 @@ int tiered_store_open(struct tiered_store **out, const struct tiered_options *op
 		struct object_options object_options = settings_options(p.values);
 
 		object_options.creates_directory = options->creates_directory;
-		object_options.awaits_directory = options->awaits_directory;
 		rc = object_store_open(&objects, url, &object_options, err);
 	}
 	if (rc == 0) {

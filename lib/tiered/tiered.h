@@ -32,8 +32,8 @@ struct tiered_options {
 	const char *url;
 	/* The plugin's, among others; may be NULL. */
 	const struct props *settings;
-	const char *settings_prefix;              /* NULL: "rsm.config." */
-	bool creates_directory, awaits_directory; /* see struct object_options */
+	const char *settings_prefix; /* NULL: "rsm.config." */
+	bool creates_directory;
 };
 
 /* Sends no request, and logs a warning for a setting that has no effect. E_INVALID; E_UNSUPPORTED,

@@ -27,6 +27,11 @@ def flipped(data, rng):
     return data[:pos] + bytes([data[pos] ^ 1 << rng.randrange(8)]) + data[pos + 1:]
 
 
+def is_marker(path):
+    """It belongs to the cluster, not to a topic."""
+    return ".marker" in path.name
+
+
 def files_below(root):
     return [Path(parent, name) for parent, _, names in os.walk(root) for name in names]
 
@@ -69,7 +74,7 @@ class Directory:
             yield
 
     def leftovers(self):
-        return files_below(self.root)
+        return [path for path in files_below(self.root) if not is_marker(path)]
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -201,4 +206,5 @@ class S3:
         """MinIO has a file xl.meta for each. It lists unfinished uploads only by their key."""
         data = self.minio.directory / "data"
         return [path.parent for root in (data / BUCKET, data / ".minio.sys/multipart")
-                for path in files_below(root) if path.name == "xl.meta"]
+                for path in files_below(root) if path.name == "xl.meta"
+                and not is_marker(path.parent)]

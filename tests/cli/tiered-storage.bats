@@ -67,6 +67,18 @@ put_remote()
 	wait_for 60 offset_is earliest-local "$(offset latest)"
 }
 
+# It has had its chance once that of a later topic has run twice.
+await_local_retention()
+{
+	local end
+
+	k topics --create --topic "later$T" --partitions 1 --config retention.ms=1
+	for end in 1 2; do
+		echo a | put "later$T"
+		T=later$T wait_for 60 offset_is earliest $end
+	done
+}
+
 local_dir()
 {
 	find "$BATS_FILE_TMPDIR/broker" -type d -name "$T-0"
@@ -214,12 +226,7 @@ has_no_objects()
 	alter remote.storage.enable=false,remote.log.delete.on.disable=true
 	wait_for 60 grep -q 'cannot write to __remote_log_metadata' "$BATS_FILE_TMPDIR/broker/log"
 	alter remote.storage.enable=true,local.retention.ms=1
-	# Local retention has had its chance once that of a later topic has run twice.
-	k topics --create --topic "later$T" --partitions 1 --config retention.ms=1
-	for end in 1 2; do
-		echo a | put "later$T"
-		T=later$T wait_for 60 offset_is earliest $end
-	done
+	await_local_retention
 	k configs --alter --topic __remote_log_metadata --delete-config max.message.bytes
 	wait_for 60 offset_is earliest-local 1500
 	got "$T" | cmp - records
@@ -288,17 +295,28 @@ has_no_objects()
 	[[ $output == *"invalid bucket name"* && $output != *hunter2* ]]
 }
 
-@test "tiered storage: a broker that starts without its directory waits for it" {
-	create
-	put_remote 1 5
+@test "tiered storage: a broker whose directory is not mounted uploads and deletes nothing" {
+	create local.retention.ms=-2 segment.bytes=1048576
+	seq -f '%01000.0f' 1 1500 >records
+	put "$T" <records
+	wait_for 60 grep -q "$T-0: uploaded" "$BATS_FILE_TMPDIR/broker/log"
 	"$support_dir/broker" kill "$BATS_FILE_TMPDIR/broker"
 	mv "$STORE" "$STORE.unmounted"
 	"$support_dir/broker" restart "$BATS_FILE_TMPDIR/broker"
-	seq 6 10 | put "$T"
-	wait_for 60 grep -q "$T-0: cannot upload .*store is missing" "$BATS_FILE_TMPDIR/broker/log"
+	alter local.retention.ms=1
+	wait_for 60 grep -q "suspended: this is not the store that broker 1" "$BATS_FILE_TMPDIR/broker/log"
+	await_local_retention
+	offset_is earliest-local 0
 	mv -T "$STORE.unmounted" "$STORE"
-	wait_for 60 offset_is earliest-local 10
-	got "$T" | cmp - <(seq 10)
+	wait_for 60 offset_is earliest-local 1500
+
+	mv "$STORE" "$STORE.unmounted"
+	mkdir "$STORE"
+	seq 5 | tee -a records | put "$T"
+	wait_for 60 grep -q "$T-0: cannot upload .*this is not the store" "$BATS_FILE_TMPDIR/broker/log"
+	mv -T "$STORE.unmounted" "$STORE"
+	wait_for 60 offset_is earliest-local 1505
+	got "$T" | cmp - records
 }
 
 @test "tiered storage: the metadata topic is not deleted, and no broker default shortens it" {

@@ -15,7 +15,7 @@ struct stored {
 struct sim_store {
 	struct remote_store base;
 	struct sim *sim;
-	struct map segments;
+	struct map segments, markers;
 	int64_t bytes;
 	int64_t down_until_us;
 };
@@ -133,6 +133,20 @@ static int store_read_index(struct remote_store *base, const struct tiered_segme
 	return rc;
 }
 
+static int store_keep_marker(struct remote_store *base, const char *name, bool creates,
+			     struct err *err)
+{
+	struct sim_store *store = store_of(base);
+	int rc = store_fault(store, err);
+
+	if (rc < 0 || map_get(&store->markers, name, strlen(name)))
+		return rc;
+	if (!creates)
+		sim_fail(store->sim, "the marker %s is missing", name);
+	map_put(&store->markers, xcalloc(1, sizeof(struct map_node)), xstrdup(name), strlen(name));
+	return store_fault(store, err);
+}
+
 static void work_done(void *ctx)
 {
 	struct env_work *work = ctx;
@@ -176,9 +190,10 @@ struct remote_store *sim_store_new(struct sim *s)
 	struct sim_store *store = xcalloc(1, sizeof(*store));
 
 	store->base = (struct remote_store){store_submit, store_upload, store_remove,
-					    store_read_log, store_read_index};
+					    store_read_log, store_read_index, store_keep_marker};
 	store->sim = s;
 	map_init(&store->segments);
+	map_init(&store->markers);
 	return &store->base;
 }
 
