@@ -60,6 +60,13 @@ struct log_backlog log_backlog(const struct log *log)
 
 /* ---- Uploading ------------------------------------------------------------------------------- */
 
+static int candidate_damaged(struct err *err)
+{
+	return err_set(err, E_CORRUPT,
+		       "it is damaged, and holds back all later ones (see kavka repair; its "
+		       "--skip-lost discards only the records that no replica has)");
+}
+
 int log_next_candidate(struct log *log, struct log_candidate *out, struct err *err)
 {
 	size_t index = (size_t)log_segment_index(log, log_copied_end_offset(log));
@@ -67,9 +74,10 @@ int log_next_candidate(struct log *log, struct log_candidate *out, struct err *e
 	int64_t end_offset = log_segment_end(log, index);
 	int rc = log_usable(log, err);
 
-	if (rc < 0 || s == log_active(log) || s->is_damaged ||
-	    end_offset > log_last_stable_offset(log))
+	if (rc < 0 || s == log_active(log) || end_offset > log_last_stable_offset(log))
 		return rc;
+	if (s->is_damaged)
+		return candidate_damaged(err);
 	/* Otherwise a loss of power could take records from the log that the store has. */
 	if (end_offset > log->recovery_point) {
 		log_flush_later(log, end_offset);
@@ -79,7 +87,7 @@ int log_next_candidate(struct log *log, struct log_candidate *out, struct err *e
 	if (rc == 0) /* remote retention will rely on it, and the index has no checksum */
 		rc = segment_verify_max_timestamp(s);
 	if (s->is_damaged)
-		return 0;
+		return candidate_damaged(err);
 	if (rc < 0)
 		return log_error(log, rc, err, "reading a time index");
 	*out = (struct log_candidate){

@@ -43,8 +43,8 @@ struct log_candidate {
 	bool has_txn_index;
 };
 
-/* Finds the first segment that lacks a copy. 1; 0: it is not closed, stable, flushed and intact
- * yet. Starts the flush if that is what is missing. */
+/* Finds the first segment that lacks a copy. 1; 0: it is not closed, stable and flushed yet;
+ * E_CORRUPT: it needs repair. Starts the flush if that is what is missing. */
 MUST_USE int log_next_candidate(struct log *log, struct log_candidate *out, struct err *err);
 
 /* What an upload needs of a segment. Any thread may use it. */

@@ -312,6 +312,17 @@ static struct remote_segment *segment_describe(const struct shard *shard, const 
 	return s;
 }
 
+/* Kafka before 0.11 wrote them. A copy is found by its epochs, so Apache Kafka fails here too. */
+static int refuse_old_records(const struct partition *p, struct err *err)
+{
+	struct lineage lineage = remote_lineage(p);
+
+	return err_set(err, E_UNSUPPORTED,
+		       "the records below offset %" PRId64 " have no leader epoch, and hold back "
+		       "all later ones (kavka delete-records removes them)",
+		       lineage.count ? lineage.epochs[0].start_offset : lineage.end_offset);
+}
+
 static void upload_start(struct remote_partition *rp, struct partition *p)
 {
 	const struct shard *shard = rp->remote->shard;
@@ -322,7 +333,7 @@ static void upload_start(struct remote_partition *rp, struct partition *p)
 	int rc = log_next_candidate(p->log, &next, &err);
 
 	if (rc == 1 && log_epoch_at(p->log, offset) < 0)
-		rc = err_set(&err, E_UNSUPPORTED, "its records have no leader epoch");
+		rc = refuse_old_records(p, &err);
 	if (rc < 0)
 		upload_failed(rp, offset, &err);
 	if (rc <= 0 || !copy_lag_is_over(p, &next, env_wall_ms(shard->env)))

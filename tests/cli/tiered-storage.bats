@@ -94,6 +94,11 @@ objects()
 	find "$STORE" -type f -path "*/$T-*" -name "*$1" | sort
 }
 
+has_lost_offsets()
+{
+	k repair --topic "$T" | grep -qw lost
+}
+
 has_no_objects()
 {
 	[ -z "$(objects '')" ]
@@ -255,6 +260,24 @@ has_no_objects()
 	offset_is earliest 0
 	alter retention.ms=1
 	wait_for 60 offset_is earliest 10
+}
+
+@test "tiered storage: uploads continue once the loss in a damaged segment is accepted" {
+	create
+	put_remote 1 2
+	alter local.retention.ms=-2
+	wait_for 60 has_config local.retention.ms=-2
+	for record in 3 4 5; do
+		echo $record | put "$T"
+	done
+	segment=$(local_dir)/00000000000000000002.log
+	printf X | dd of="$segment" bs=1 seek=$(($(wc -c <"$segment") / 3 + 65)) conv=notrunc status=none
+	alter local.retention.ms=1
+	wait_for 60 grep -q "$T-0: cannot upload .*holds back .*--skip-lost" "$BATS_FILE_TMPDIR/broker/log"
+	wait_for 60 has_lost_offsets
+	k repair --topic "$T" --skip-lost --yes
+	put_remote 6 7
+	[ "$(got "$T" | xargs)" = "1 2 3 5 6 7" ]
 }
 
 @test "tiered storage: a backup has the metadata topic, and restores it only by name" {

@@ -167,7 +167,7 @@ static void test_unstable_and_damaged_segments_are_no_candidates(void **state)
 	(void)log_set_high_watermark(f->log, 10);
 	assert_int_equal(log_next_candidate(f->log, &next, NULL), 1);
 	log_note_damaged_segment(f->log, 0);
-	assert_int_equal(log_next_candidate(f->log, &next, NULL), 0);
+	assert_int_equal(log_next_candidate(f->log, &next, NULL), E_CORRUPT);
 }
 
 static void test_a_damaged_segment_with_a_copy_is_deleted(void **state)
