@@ -250,14 +250,15 @@ static struct epoch_entry segment_epoch_at(const struct remote_segment *s, int64
 	return (struct epoch_entry){.leader_epoch = -1};
 }
 
-/* The epoch of the record before `next`; -1 if it has no copy. A copy that also has the record at
- * `next` proves it. Otherwise the latest epoch has replaced the others, in an unclean election. */
+/* The epoch of the record before `next`; -1 if the copies do not prove it. One that has the epoch of
+ * `next` does. Otherwise all must agree, which they may not after an unclean election. */
 static struct epoch_entry catalog_epoch_before(const struct catalog *c,
 					       const struct lineage *lineage,
 					       struct epoch_entry next)
 {
-	struct epoch_entry best = {.leader_epoch = -1};
+	struct epoch_entry found = {.leader_epoch = -1};
 	int64_t offset = next.start_offset - 1;
+	bool is_ambiguous = false;
 
 	for (size_t i = catalog_count_up_to(c, offset);
 	     i-- > 0 && offset - c->segments[i]->start_offset < c->span_max;) {
@@ -265,14 +266,15 @@ static struct epoch_entry catalog_epoch_before(const struct catalog *c,
 		struct epoch_entry entry = segment_epoch_at(s, offset);
 
 		if (s->state != REMOTE_COPY_FINISHED || !lineage_admits(lineage, s) ||
-		    entry.leader_epoch > next.leader_epoch)
+		    entry.leader_epoch < 0 || entry.leader_epoch > next.leader_epoch)
 			continue;
-		if (segment_epoch_at(s, next.start_offset).leader_epoch == next.leader_epoch)
+		if (entry.leader_epoch == next.leader_epoch ||
+		    segment_epoch_at(s, next.start_offset).leader_epoch == next.leader_epoch)
 			return entry;
-		if (entry.leader_epoch > best.leader_epoch)
-			best = entry;
+		is_ambiguous |= found.leader_epoch >= 0 && found.leader_epoch != entry.leader_epoch;
+		found = entry;
 	}
-	return best;
+	return is_ambiguous ? (struct epoch_entry){.leader_epoch = -1} : found;
 }
 
 struct epoch_entry *catalog_restore_epochs(const struct catalog *c, const struct lineage *lineage,

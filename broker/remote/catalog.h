@@ -107,7 +107,7 @@ int64_t catalog_start_after_deletions(const struct catalog *c, const struct line
 
 /* A log that has lost its leader epochs extends the first local one back to its start, so its
  * copies do not match. Returns the history that they describe instead, which the caller frees.
- * NULL: they do match, or have a gap anyway. */
+ * NULL: they do match, have a gap anyway, or describe more than one history. */
 struct epoch_entry *catalog_restore_epochs(const struct catalog *c, const struct lineage *lineage,
 					   int64_t local_start_offset, size_t *count);
 

@@ -186,7 +186,7 @@ static void test_lost_epochs_are_restored_from_the_copies(void **state UNUSED)
 
 	finish(100, 200, 0, 2);
 	finish(200, 300, 2, -1);
-	finish(140, 300, 0, 1); /* replaced in an unclean election */
+	finish(140, 290, 0, 1); /* replaced in an unclean election */
 	assert_null(catalog_restore_epochs(&catalog, &lost, 300, &count));
 	finish(0, 100, 0, -1);
 	assert_null(catalog_restore_epochs(&catalog, &lineage, 300, &count));
@@ -198,6 +198,8 @@ static void test_lost_epochs_are_restored_from_the_copies(void **state UNUSED)
 		assert_int_equal(restored[i].start_offset, expected[i].start_offset);
 	}
 	free(restored);
+	finish(290, 300, 1, -1); /* epoch 4 may have followed either */
+	assert_null(catalog_restore_epochs(&catalog, &lost, 300, &count));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
