@@ -210,6 +210,12 @@ static void list_offset(struct partition *p, const struct list_offset_options *o
 	case LIST_LATEST_TIERED:
 	case LIST_EARLIEST_PENDING_UPLOAD:
 		out->offset = list_boundary(p, timestamp);
+		if (timestamp == LIST_EARLIEST_PENDING_UPLOAD && out->offset >= bound) {
+			out->offset = -1; /* no record is pending */
+			if (list_is_behind(p, isolation))
+				out->error = KERR_OFFSET_NOT_AVAILABLE;
+			return;
+		}
 		out->leader_epoch = log_epoch_at(p->log, out->offset);
 		return;
 	default: break;

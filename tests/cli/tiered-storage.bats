@@ -124,10 +124,14 @@ has_no_objects()
 	put_remote 11 20
 	offset_is earliest 0
 	offset_is latest-tiered 19
-	offset_is earliest-pending-upload 20
+	offset_is earliest-pending-upload ''
 	got "$T" -f '%T\n' >timestamps
 	offset_is "$(sed -n 11p timestamps)" 10
 	offset_is max-timestamp "$(($(grep -nx -m 1 "$(tail -n 1 timestamps)" timestamps | cut -d: -f1) - 1))"
+	alter local.retention.ms=-2
+	wait_for 60 has_config local.retention.ms=-2
+	echo 21 | put "$T"
+	offset_is earliest-pending-upload 20
 }
 
 @test "tiered storage: read_committed skips a remote transaction that a later segment aborts" {
