@@ -250,8 +250,8 @@ static struct epoch_entry segment_epoch_at(const struct remote_segment *s, int64
 	return (struct epoch_entry){.leader_epoch = -1};
 }
 
-/* The epoch of the record before `next`; -1 if the copies do not prove it. One that has the epoch of
- * `next` does. Otherwise all must agree, which they may not after an unclean election. */
+/* The epoch of the record before `next`; -1 if the copies do not prove it. One that has the epoch
+ * of `next` does. Otherwise all must agree, which they may not after an unclean election. */
 static struct epoch_entry catalog_epoch_before(const struct catalog *c,
 					       const struct lineage *lineage,
 					       struct epoch_entry next)

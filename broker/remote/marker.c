@@ -19,7 +19,8 @@ static void marker_name(const struct markers *markers, int32_t broker_id, char n
 {
 	char id[UUID_TEXT_LEN + 1];
 
-	snprintf(name, NAME_BYTES, "kavka-%s-%d.marker", uuid_format(markers->topic_id, id), broker_id);
+	snprintf(name, NAME_BYTES, "kavka-%s-%d.marker", uuid_format(markers->topic_id, id),
+		 broker_id);
 }
 
 struct markers markers_current(const struct remote *remote)

@@ -95,10 +95,9 @@ struct slice records_encode(const struct remote_partition *rp,
 		rc = is_start ? encode_start(rp, segments[i], &value)
 			      : encode_update(rp, segments[i], state, &value);
 		if (rc == 0)
-			rc = batch_builder_add(&builder, env_wall_ms(rp->remote->shard->env),
-					       SLICE_NULL,
-					       (struct slice){.data = value.data, .len = value.len},
-					       &header, 1);
+			rc = batch_builder_add(
+				&builder, env_wall_ms(rp->remote->shard->env), SLICE_NULL,
+				(struct slice){.data = value.data, .len = value.len}, &header, 1);
 	}
 	if (rc == 0)
 		rc = batch_builder_finish(&builder, NULL, &batch);

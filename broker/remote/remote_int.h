@@ -33,7 +33,7 @@ struct metadata_topic {
 	struct feed **feeds; /* one for each of its partitions */
 	int32_t feed_count;
 	int32_t min_uploader_id; /* of the kavka brokers that have finished a copy */
-	bool has_lost_records; /* the next tick starts over */
+	bool has_lost_records;   /* the next tick starts over */
 	struct node_queues fetches, lookups, produces;
 	struct list_node writes;
 	struct compressor *compressor;

@@ -297,7 +297,7 @@ int remote_store_open(struct remote_store **out, const struct config *config, st
 	if (rc < 0)
 		return rc;
 	store = xcalloc(1, sizeof(*store));
-	store->base = (struct remote_store){store_submit, store_upload, store_remove,
+	store->base = (struct remote_store){store_submit,   store_upload,     store_remove,
 					    store_read_log, store_read_index, store_keep_marker};
 	store->tiered = tiered;
 	rc = uv_mutex_init(&store->lock);

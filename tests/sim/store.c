@@ -189,7 +189,7 @@ struct remote_store *sim_store_new(struct sim *s)
 {
 	struct sim_store *store = xcalloc(1, sizeof(*store));
 
-	store->base = (struct remote_store){store_submit, store_upload, store_remove,
+	store->base = (struct remote_store){store_submit,   store_upload,     store_remove,
 					    store_read_log, store_read_index, store_keep_marker};
 	store->sim = s;
 	map_init(&store->segments);
