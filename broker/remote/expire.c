@@ -222,6 +222,25 @@ static void expire_retain(const struct remote_partition *rp, struct partition *p
 	}
 }
 
+/* Local segments were removed before their upload, or the metadata are lost. The other replicas keep
+ * what they have from the gap on, as they see no copy of it. */
+static void gap_report(struct remote_partition *rp, const struct partition *p)
+{
+	struct lineage lineage = remote_lineage(p);
+	int64_t local_offset = log_local_start_offset(p->log);
+	int64_t offset;
+
+	if (rp->gap_checked_epoch == p->leader_epoch)
+		return;
+	rp->gap_checked_epoch = p->leader_epoch;
+	lineage.first_image_offset = 0; /* the log start is about to pass the orphans */
+	offset = catalog_covered_end(&rp->catalog, &lineage, log_start_offset(p->log), local_offset);
+	if (offset < local_offset)
+		say_error("%s-%d: offset %" PRId64 " is neither local nor remote: elect another "
+			  "replica, which uploads it if it has it",
+			  rp->topic, rp->key.index, offset);
+}
+
 /* Retention, reads and uploads all depend on the history. */
 static void epochs_restore(const struct remote_partition *rp, struct partition *p)
 {
@@ -292,6 +311,8 @@ void expire_step(struct remote_partition *rp, struct partition *p)
 		epochs_restore(rp, p);
 	if (p && partition_is_leader(p))
 		expire_retain(rp, p);
+	if (p && p->log && partition_is_leader(p))
+		gap_report(rp, p);
 	if (!backoff_is_over(&rp->deletion_backoff, rp->remote))
 		rp->expire_at_ms = MIN(rp->expire_at_ms, rp->deletion_backoff.until_ms);
 	else if (!rp->deletion)

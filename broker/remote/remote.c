@@ -27,6 +27,7 @@ struct remote_partition *remote_partition_of(struct remote *remote, struct parti
 	rp = xcalloc(1, sizeof(*rp));
 	rp->remote = remote;
 	rp->key = key;
+	rp->gap_checked_epoch = -1;
 	rp->topic_image_offset = IMAGE_OFFSET_UNKNOWN;
 	rp->topic = xstrndup(topic.data, topic.len);
 	catalog_init(&rp->catalog);

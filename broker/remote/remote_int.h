@@ -108,6 +108,7 @@ struct remote_partition {
 	/* expire.c looks again at that time, or when one of the others has changed */
 	int64_t expire_at_ms;
 	struct expire_view expired_view;
+	int32_t gap_checked_epoch; /* a leader epoch, or -1 */
 
 	struct cursor *cursors; /* CURSOR_COUNT of them, or NULL */
 	unsigned cursor_next;

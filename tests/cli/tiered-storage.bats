@@ -241,6 +241,19 @@ has_no_objects()
 	got "$T" | cmp - records
 }
 
+@test "tiered storage: a first local segment that is lost before its upload is reported" {
+	create
+	put_remote 1 5
+	alter local.retention.ms=-2,segment.bytes=1048576,remote.copy.lag.ms=-1
+	wait_for 60 has_config remote.copy.lag.ms=-1
+	seq -f '%01000.0f' 1 1500 | put "$T"
+	"$support_dir/broker" stop "$BATS_FILE_TMPDIR/broker"
+	rm "$(local_dir)"/00000000000000000005.*
+	"$support_dir/broker" restart "$BATS_FILE_TMPDIR/broker"
+	wait_for 60 grep -q "$T-0: offset 5 is neither local nor remote" "$BATS_FILE_TMPDIR/broker/log"
+	offset_is earliest 0
+}
+
 @test "tiered storage: lost leader epochs are restored from the metadata" {
 	create
 	for first in 1 6; do
