@@ -117,6 +117,8 @@ static void audit_fetched(void *owner, const void *response)
 		m && m->responses_count == 1 && m->responses[0].partitions_count == 1
 			? &m->responses[0].partitions[0]
 			: NULL;
+	/* It falls behind, so that it reads remote records. */
+	uint64_t pause_ms_max = c->sim->store && !c->sim->is_peaceful ? 5000 : 100;
 
 	if (!a || a->error_code != KERR_NONE) {
 		client_refresh(c);
@@ -125,7 +127,7 @@ static void audit_fetched(void *owner, const void *response)
 	}
 	p->end = p->asked_us > c->sim->auditor->refreshed_us ? a->high_watermark : -1;
 	audit_records(p, a);
-	client_at(c, 1 + (int64_t)world_below(&c->sim->world, 100), audit_fetch, p);
+	client_at(c, 1 + (int64_t)world_below(&c->sim->world, pause_ms_max), audit_fetch, p);
 }
 
 static void audit_fetch(void *ctx)

@@ -3,14 +3,15 @@
  * each record is a batch, it is stored exactly once if its number is its offset.
  *
  * In half of the seeds, the topic first keeps all records locally while tiering is switched off and
- * on, so that this discards none. Local retention begins with the last switch.
+ * on, so that this discards none. Local retention begins with the last switch. In a third, the
+ * transactions of transfers.h run on another tiered topic.
  *
  * In the end, each replica in turn must serve all records from offset 0. Then come DeleteRecords,
  * a switch that a broker misses, the deletion of the topic, and an unclean election in a second
  * topic.
  *
  * No object may outlive its upload's failure or its topic. */
-#include "sim/clients.h"
+#include "sim/transfers.h"
 
 #include "remote/remote.h"
 
@@ -313,6 +314,8 @@ void tiering_start(struct sim *s)
 			sim_now_us(s) + (int64_t)(5 + world_below(&s->world, 10)) * 1000000;
 		client_at(&t->client, 4000, switch_tiering, t);
 	}
+	if (world_below(&s->world, 3) == 0)
+		transfers_start(s);
 	client_at(&t->client, 1, operate, t);
 	client_at(&t->client, 1, write_next, t);
 	client_at(&t->client, 1, read_next, t);
@@ -459,17 +462,26 @@ static void check_delete_records(struct tiering *t)
 	read_from(t, partition.offset);
 }
 
+/* By its id: the brokers may create it again. */
+static void delete_topic(struct tiering *t)
+{
+	struct delete_topics_request_delete_topic_state topic = {.topic_id = tiering_topic(t)->id};
+	const struct delete_topics_request request = {
+		.topics = &topic, .topics_count = 1, .timeout_ms = 3000};
+
+	for (begin(t); tiering_topic(t) && uuid_eq(tiering_topic(t)->id, topic.topic_id);
+	     wait_for(t, "its deletion"))
+		client_ask(&t->client, client_any_broker(&t->client), API_DELETE_TOPICS, 6,
+			   &request, ignore, t);
+}
+
 /* A broker is killed while the objects are deleted. */
 static void check_delete_topic(struct tiering *t)
 {
 	struct sim *s = t->client.sim;
-	const struct delete_topics_request request = {
-		.topic_names = &t->client.topic, .topic_names_count = 1, .timeout_ms = 3000};
 	struct sim_node *n = &s->node[client_any_broker(&t->client)];
 
-	for (begin(t); tiering_topic(t); wait_for(t, "the deletion of the topic"))
-		client_ask(&t->client, client_any_broker(&t->client), API_DELETE_TOPICS, 5,
-			   &request, ignore, t);
+	delete_topic(t);
 	for (uint64_t i = world_below(&s->world, 8); i > 0; i--)
 		wait_for(t, "the crash");
 	sim_node_crash(n, true, "during the deletion of a topic");
@@ -550,18 +562,15 @@ static void check_unclean_election(struct sim *s)
 	check_delete_topic(t);
 }
 
-/* The brokers create it again, and must not keep their positions in the old one. */
-static void delete_metadata_topic(struct sim *s)
+static void check_transactions(struct sim *s)
 {
-	struct tiering *t = tiering_new(s, REMOTE_METADATA_TOPIC);
-	struct delete_topics_request_delete_topic_state topic = {.topic_id = tiering_topic(t)->id};
-	const struct delete_topics_request request = {
-		.topics = &topic, .topics_count = 1, .timeout_ms = 3000};
+	struct tiering *t = tiering_new(s, TRANSFERS_TOPIC);
+	char why[256];
 
-	for (begin(t); tiering_topic(t) && uuid_eq(tiering_topic(t)->id, topic.topic_id);
-	     wait_for(t, "its deletion"))
-		client_ask(&t->client, client_any_broker(&t->client), API_DELETE_TOPICS, 6,
-			   &request, ignore, t);
+	for (begin(t); !transfers_are_settled(s, why, sizeof(why));)
+		wait_for(t, why);
+	transfers_end(s);
+	delete_topic(t);
 }
 
 void tiering_end(struct sim *s)
@@ -572,12 +581,14 @@ void tiering_end(struct sim *s)
 	for (begin(t); !has_config(t, "local.retention.bytes", "700");)
 		wait_for(t, "the topic and its last switch");
 	write_until(t, t->acked_end + ROUND_RECORDS);
+	if (s->transfers)
+		check_transactions(s);
 	await_uploads(t, &status);
 	check_all_leaders(t);
 	check_delete_records(t);
 	check_missed_switch(t);
 	check_delete_topic(t);
 	if (world_below(&s->world, 2) == 0)
-		delete_metadata_topic(s);
+		delete_topic(tiering_new(s, REMOTE_METADATA_TOPIC));
 	check_unclean_election(s);
 }

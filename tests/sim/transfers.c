@@ -211,7 +211,7 @@ static void delete_records(struct transfers *t, int32_t index)
 	for (unsigned i = 0; i < s->nodes; i++) {
 		const struct partition *p = checks_leader_on(s, i, TRANSFERS_TOPIC, index);
 
-		if (p && p->log)
+		if (p && p->log && !s->store)
 			auditor_check(s, (int32_t)i + 1, p);
 	}
 	t->deleted[index] = MAX(t->deleted[index], partition.offset);
@@ -258,6 +258,11 @@ static void topic_create(void *ctx)
 		{STR_LIT("internal.segment.bytes"), STR_LIT("1500")},
 		{STR_LIT("cleanup.policy"), STR_LIT("compact,delete")},
 	};
+	struct create_topics_request_creatable_topic_config tiered_configs[] = {
+		{STR_LIT("internal.segment.bytes"), STR_LIT("700")},
+		{STR_LIT("remote.storage.enable"), STR_LIT("true")},
+		{STR_LIT("local.retention.bytes"), STR_LIT("700")},
+	};
 	struct create_topics_request_creatable_topic topic;
 	struct transfers *t = ctx;
 
@@ -267,6 +272,10 @@ static void topic_create(void *ctx)
 	topic.replication_factor = t->client.sim->has_lag ? LAGGING_REPLICAS : 3;
 	topic.configs = configs;
 	topic.configs_count = ARRAY_LEN(configs);
+	if (t->client.sim->store) {
+		topic.configs = tiered_configs;
+		topic.configs_count = ARRAY_LEN(tiered_configs);
+	}
 	client_create_topic(&t->client, &topic, topic_created, t);
 }
 

@@ -1,5 +1,5 @@
 /* The topic "transfers": compact,delete, with small segments. It grows while the cluster runs, and
- * its oldest records are deleted.
+ * its oldest records are deleted. In sim_tiered it is tiered instead of compacted.
  *
  *	transactors.c	transactional producers
  *	transfers.c	the topic's operator, a plain and an idempotent producer
