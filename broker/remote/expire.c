@@ -18,16 +18,25 @@
 
 #define DELETION_SEGMENTS_MAX 32
 
+/* Of one segment's objects. That is several synchronous calls, so removals run in parallel. */
+struct segment_removal {
+	struct deletion *deletion;
+	struct env_work work;
+	struct tiered_segment name;
+	struct err err;
+};
+
 struct deletion {
 	struct remote_partition *rp;
 	struct metadata_write write;
+	struct remote_segment *segments[DELETION_SEGMENTS_MAX]; /* copies */
+	size_t count, pending_count;
 
-	/* The store's thread has these while it works. */
-	struct env_work work;
+	/* The store's threads have these while they work. */
+	struct env_work check;
 	struct markers markers;
-	struct remote_segment *segments[DELETION_SEGMENTS_MAX]; /* copies; the deleted ones first */
-	size_t count, deleted_count;
-	struct err err;
+	struct err check_err;
+	struct segment_removal *removals; /* `count` of them, once the check has passed */
 };
 
 void deletion_free(struct deletion *deletion)
@@ -37,6 +46,7 @@ void deletion_free(struct deletion *deletion)
 	deletion->rp->deletion = NULL;
 	for (size_t i = 0; i < deletion->count; i++)
 		remote_segment_free(deletion->segments[i]);
+	free(deletion->removals);
 	free(deletion);
 }
 
@@ -52,54 +62,90 @@ static void deletion_end(struct metadata_write *write)
 	remote_partition_step(rp);
 }
 
-static void deletion_run(struct env_work *work)
+static void deletion_failed(struct remote_partition *rp, const struct err *err)
 {
-	struct deletion *d = CONTAINER_OF(work, struct deletion, work);
-	struct remote_store *store = d->rp->remote->store;
-	int rc = 0;
-
-	work->rc = markers_check(&d->markers, store, &d->err);
-	if (work->rc < 0)
-		return;
-	for (size_t i = 0; i < d->count && rc != E_UNREACHABLE && rc != E_INTERRUPTED; i++) {
-		struct remote_segment *s = d->segments[i];
-		struct tiered_segment name = remote_segment_name(d->rp, s);
-		struct err err = {0};
-
-		rc = store->remove(store, &name, &err);
-		if (rc < 0) {
-			work->rc = err_set(&d->err, rc, "%s", err_message(&err));
-			continue;
-		}
-		d->segments[i] = d->segments[d->deleted_count];
-		d->segments[d->deleted_count++] = s;
-	}
+	say_warn("%s-%d: cannot delete a remote segment: %s", rp->topic, rp->key.index,
+		 err_message(err));
+	remote_count(rp, REMOTE_DELETE_REQUESTS, 1);
+	remote_count(rp, REMOTE_DELETE_ERRORS, 1);
+	backoff_fail(&rp->deletion_backoff, rp->remote);
 }
 
-static void deletion_done(struct env_work *work)
+/* Records the removals that have succeeded. */
+static void deletion_finish(struct deletion *d)
 {
-	struct deletion *d = CONTAINER_OF(work, struct deletion, work);
 	struct remote_partition *rp = d->rp;
+	struct remote_segment *deleted[DELETION_SEGMENTS_MAX];
+	const struct err *err = NULL;
+	size_t count = 0;
 
-	if (rp->remote->is_stopped)
-		return;
-	remote_count(rp, REMOTE_DELETE_REQUESTS, (int64_t)d->deleted_count + (work->rc < 0));
-	if (work->rc < 0) {
-		say_warn("%s-%d: cannot delete a remote segment: %s", rp->topic, rp->key.index,
-			 err_message(&d->err));
-		remote_count(rp, REMOTE_DELETE_ERRORS, 1);
-		backoff_fail(&rp->deletion_backoff, rp->remote);
-	} else {
-		rp->deletion_backoff = (struct backoff){0};
+	for (size_t i = 0; i < d->count; i++) {
+		if (d->removals[i].work.rc < 0)
+			err = &d->removals[i].err;
+		else
+			deleted[count++] = d->segments[i];
 	}
-	if (d->deleted_count == 0) {
+	if (err)
+		deletion_failed(rp, err);
+	else
+		rp->deletion_backoff = (struct backoff){0};
+	if (count == 0) {
 		deletion_end(&d->write);
 		return;
 	}
+	remote_count(rp, REMOTE_DELETE_REQUESTS, (int64_t)count);
 	say_info("%s-%d: deleted %zu remote segments from offset %" PRId64, rp->topic,
-		 rp->key.index, d->deleted_count, d->segments[0]->start_offset);
+		 rp->key.index, count, deleted[0]->start_offset);
 	d->write.done = deletion_end;
-	metadata_topic_write(rp, &d->write, d->segments, d->deleted_count, REMOTE_DELETE_FINISHED);
+	metadata_topic_write(rp, &d->write, deleted, count, REMOTE_DELETE_FINISHED);
+}
+
+static void removal_run(struct env_work *work)
+{
+	struct segment_removal *r = CONTAINER_OF(work, struct segment_removal, work);
+	struct remote_store *store = r->deletion->rp->remote->store;
+
+	work->rc = store->remove(store, &r->name, &r->err);
+}
+
+static void removal_done(struct env_work *work)
+{
+	struct deletion *d = CONTAINER_OF(work, struct segment_removal, work)->deletion;
+
+	if (--d->pending_count == 0 && !d->rp->remote->is_stopped)
+		deletion_finish(d);
+}
+
+/* In another store, the removals would find nothing and succeed. */
+static void check_run(struct env_work *work)
+{
+	struct deletion *d = CONTAINER_OF(work, struct deletion, check);
+
+	work->rc = markers_check(&d->markers, d->rp->remote->store, &d->check_err);
+}
+
+static void check_done(struct env_work *work)
+{
+	struct deletion *d = CONTAINER_OF(work, struct deletion, check);
+	struct remote *remote = d->rp->remote;
+
+	if (remote->is_stopped)
+		return;
+	if (work->rc < 0) {
+		deletion_failed(d->rp, &d->check_err);
+		deletion_end(&d->write);
+		return;
+	}
+	d->removals = xcalloc(d->count, sizeof(*d->removals));
+	d->pending_count = d->count;
+	for (size_t i = 0; i < d->count; i++) {
+		struct segment_removal *r = &d->removals[i];
+
+		r->deletion = d;
+		r->name = remote_segment_name(d->rp, d->segments[i]);
+		r->work = (struct env_work){.run = removal_run, .done = removal_done};
+		remote->store->submit(remote->store, remote->shard, REMOTE_POOL_DELETE, &r->work);
+	}
 }
 
 static void deletion_submit(struct metadata_write *write)
@@ -108,8 +154,8 @@ static void deletion_submit(struct metadata_write *write)
 	struct remote *remote = d->rp->remote;
 
 	d->markers = markers_current(remote);
-	d->work = (struct env_work){.run = deletion_run, .done = deletion_done};
-	remote->store->submit(remote->store, remote->shard, REMOTE_POOL_DELETE, &d->work);
+	d->check = (struct env_work){.run = check_run, .done = check_done};
+	remote->store->submit(remote->store, remote->shard, REMOTE_POOL_DELETE, &d->check);
 }
 
 /* ---- Choosing -------------------------------------------------------------------------------- */
@@ -222,8 +268,8 @@ static void expire_retain(const struct remote_partition *rp, struct partition *p
 	}
 }
 
-/* Local segments were removed before their upload, or the metadata are lost. The other replicas keep
- * what they have from the gap on, as they see no copy of it. */
+/* Local segments were removed before their upload, or the metadata are lost. The other replicas
+ * keep what they have from the gap on, as they see no copy of it. */
 static void gap_report(struct remote_partition *rp, const struct partition *p)
 {
 	struct lineage lineage = remote_lineage(p);
@@ -234,7 +280,8 @@ static void gap_report(struct remote_partition *rp, const struct partition *p)
 		return;
 	rp->gap_checked_epoch = p->leader_epoch;
 	lineage.first_image_offset = 0; /* the log start is about to pass the orphans */
-	offset = catalog_covered_end(&rp->catalog, &lineage, log_start_offset(p->log), local_offset);
+	offset =
+		catalog_covered_end(&rp->catalog, &lineage, log_start_offset(p->log), local_offset);
 	if (offset < local_offset)
 		say_error("%s-%d: offset %" PRId64 " is neither local nor remote: elect another "
 			  "replica, which uploads it if it has it",
