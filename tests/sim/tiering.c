@@ -7,8 +7,8 @@
  * transactions of transfers.h run on another tiered topic.
  *
  * In the end, each replica in turn must serve all records from offset 0. Then come DeleteRecords,
- * a switch that a broker misses, the deletion of the topic, and an unclean election in a second
- * topic.
+ * a switch that a broker misses, and the deletion of the topic. Further topics see a switch that
+ * their leader misses, and an unclean election.
  *
  * No object may outlive its upload's failure or its topic. */
 #include "sim/transfers.h"
@@ -496,14 +496,19 @@ static void stop(struct tiering *t, struct sim_node *n)
 		sim_node_stop(n);
 }
 
+static void let_pass(struct sim *s, int64_t duration_ms)
+{
+	int64_t until_us = sim_now_us(s) + duration_ms * 1000;
+
+	while (world_step(&s->world, until_us))
+		;
+}
+
 static void set_config(struct tiering *t, const char *name, const char *value)
 {
-	int64_t until_us = sim_now_us(t->client.sim) + 1000000;
-
 	for (begin(t); !has_config(t, name, value); wait_for(t, "a new config"))
 		ALTER(t, name, value);
-	while (sim_now_us(t->client.sim) < until_us)
-		wait_for(t, "the repeated requests");
+	let_pass(t->client.sim, 500); /* for the repeated requests */
 }
 
 /* A replica is down while tiering is switched off and on. No old copy may remain, and as leader it
@@ -529,6 +534,34 @@ static void check_missed_switch(struct tiering *t)
 	if (list_offset(t, LIST_EARLIEST) > kept_offset)
 		sim_fail(s, "the switch has moved the log start to %" PRId64, t->listed_offset);
 	read_from(t, t->listed_offset);
+}
+
+/* The deletion of the old copies is held up until tiering is enabled again, which the leader does
+ * not learn. The followers must not drop their records for those copies. */
+static void check_stale_leader(struct sim *s)
+{
+	struct tiering *t = tiering_new(s, "switched");
+	struct tiering *metadata = tiering_new(s, REMOTE_METADATA_TOPIC);
+	struct sim_node *leader;
+
+	t->switches_until_us = INT64_MAX;
+	for (begin(t); !tiering_topic(t); wait_for(t, "the topic"))
+		create(t, 3, "2", "false");
+	write_until(t, ROUND_RECORDS);
+	while (sim_store_bytes(s->store) < 2 * 700)
+		wait_for(t, "the uploads");
+	leader = &s->node[tiering_topic(t)->partitions->leader - 1];
+	set_config(metadata, "max.message.bytes", "1");
+	set_config(t, "remote.storage.enable", "false");
+	life_lag(leader->life, 5000);
+	set_config(t, "local.retention.bytes", "700");
+	set_config(t, "remote.storage.enable", "true");
+	set_config(metadata, "max.message.bytes", "1000000");
+	let_pass(s, 1000);
+	sim_node_crash(leader, true, "before it learns of a switch");
+	read_from(t, 0);
+	sim_node_start(leader);
+	check_delete_topic(t);
 }
 
 /* A replica that has missed uploaded records is elected, and writes others at their offsets. */
@@ -590,5 +623,7 @@ void tiering_end(struct sim *s)
 	check_delete_topic(t);
 	if (world_below(&s->world, 2) == 0)
 		delete_topic(tiering_new(s, REMOTE_METADATA_TOPIC));
+	if (world_below(&s->world, 4) == 0)
+		check_stale_leader(s);
 	check_unclean_election(s);
 }
