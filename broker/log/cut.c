@@ -274,18 +274,38 @@ static int roll_for_deletion(struct log *log, struct err *err)
 	return rc < 0 ? log_error(log, rc, err, "creating a segment") : 0;
 }
 
+/* A roll does not sync its snapshot, and this one cannot be rebuilt from the remaining segments.
+ * Without it, recovery would not know the transactions that began in remote ones. */
+static int retention_sync_snapshot(struct log *log, int64_t offset)
+{
+	char path[LOG_PATH_MAX];
+	struct slice snapshot = SLICE_NULL;
+	int rc = log_snapshot_at(log, offset, &snapshot);
+
+	file_path(path, log->path, offset, ".snapshot");
+	if (rc == 0)
+		rc = env_write_file(log_env(log), path, snapshot.data, snapshot.len);
+	slice_unref(&snapshot);
+	if (rc == 0)
+		snapshots_add(&log->snapshots, offset);
+	return log_no_space(rc) ? 0 : rc; /* deleting is how a full disk gets room again */
+}
+
 /* The segments below `offset` are about to be deleted. */
 static int retention_move_start(struct log *log, int64_t offset, struct err *err)
 {
+	int rc = 0;
+
 	if (log->tiering != LOG_TIERING_ON || offset <= log->start_offset)
 		return log_set_start(log, offset, err);
 	/* From now on only this file knows the log start and the epochs of those records. */
-	if (log->epochs.is_unwritten || log->epochs.is_start_unwritten) {
-		int rc = epochs_store(log);
-
-		if (rc < 0)
-			return log_error(log, rc, err, "writing leader epochs");
-	}
+	if (log->epochs.is_unwritten || log->epochs.is_start_unwritten)
+		rc = epochs_store(log);
+	if (rc < 0)
+		return log_error(log, rc, err, "writing leader epochs");
+	rc = retention_sync_snapshot(log, offset);
+	if (rc < 0)
+		return log_error(log, rc, err, "writing a producer snapshot");
 	log->remote_start_offset = log_start_offset(log);
 	log->start_offset = offset;
 	return 0;

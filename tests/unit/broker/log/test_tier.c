@@ -198,6 +198,21 @@ static void test_a_lost_snapshot_is_rebuilt_for_the_upload(void **state)
 	log_export_fini(&rebuilt);
 }
 
+static void test_the_producers_outlive_the_local_segments(void **state)
+{
+	struct fixture *f = *state;
+	const struct batch_spec last = {
+		.count = SEGMENT_RECORDS, .producer_id = PRODUCER, .base_sequence = 20};
+	char path[sizeof(f->path) + 32];
+
+	/* As a loss of power may leave it. */
+	snprintf(path, sizeof(path), "%s/00000000000000000030.snapshot", f->path);
+	assert_int_equal(truncate(path, 0), 0);
+	copy_until(f, 30);
+	crash_and_open(f);
+	assert_true(append_ok(f, last).is_duplicate);
+}
+
 static void test_a_restart_after_remote_records_knows_epochs_and_producers(void **state)
 {
 	struct fixture *f = *state;
@@ -234,6 +249,7 @@ int main(void)
 		TEST(test_unstable_and_damaged_segments_are_no_candidates),
 		TEST(test_a_damaged_segment_with_a_copy_is_deleted),
 		TEST(test_a_lost_snapshot_is_rebuilt_for_the_upload),
+		TEST(test_the_producers_outlive_the_local_segments),
 		TEST(test_a_restart_after_remote_records_knows_epochs_and_producers),
 	};
 
