@@ -233,6 +233,7 @@ int64_t catalog_start_after_deletions(const struct catalog *c, const struct line
 			return limit_offset;
 		if (piece.offset > offset)
 			start_offset = MIN(piece.offset, limit_offset);
+		limit_offset = MIN(limit_offset, c->orphan_end_offset);
 	}
 	return start_offset;
 }

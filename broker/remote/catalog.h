@@ -4,8 +4,8 @@
  * an unclean election they may even disagree. A record is identified by its offset and leader
  * epoch, so a replica uses a segment as far as the epochs of both match.
  *
- * Disabling tiering gives up all copies, and enabling it again brings none back. So a replica also
- * uses a segment only if its own metadata image shows that tiering has been on since the upload.
+ * Disabling tiering gives up all copies, and enabling it again brings none back. So a replica
+ * ignores the segments from before its metadata image's last enabling.
  *
  * No I/O. Source: RemoteLogMetadataCache.java, RemoteLogManager.java. */
 #ifndef KAVKA_BROKER_REMOTE_CATALOG_H
@@ -55,6 +55,7 @@ struct catalog {
 	int64_t span_max;           /* no segment has more offsets */
 	int64_t copied_end_offset;  /* the highest end of any copy that was ever finished */
 	int64_t deleted_end_offset; /* the highest end of a finished copy that was deleted */
+	int64_t orphan_end_offset;  /* the same of those that disabling has given up */
 	/* The segments in each state before REMOTE_DELETE_FINISHED. */
 	struct catalog_total {
 		int64_t count, bytes;
@@ -75,11 +76,11 @@ struct lineage {
 	const struct epoch_entry *epochs;
 	size_t count;
 	int64_t end_offset;
-	/* Its topic is known to have been tiered in the images with these offsets and between. */
+	/* Only segments that were uploaded with these metadata images count. */
 	int64_t first_image_offset, last_image_offset;
 };
 
-/* Whether the segment was uploaded during that time, or may have been. */
+/* Whether the segment's image is one of those, or is unknown. */
 bool lineage_admits(const struct lineage *lineage, const struct remote_segment *segment);
 
 /* Up to where the segment has the records of that history; its start if it has none. */
@@ -100,8 +101,8 @@ bool catalog_find(const struct catalog *c, const struct lineage *lineage, int64_
 int64_t catalog_covered_end(const struct catalog *c, const struct lineage *lineage, int64_t offset,
 			    int64_t limit_offset);
 
-/* Deleted copies may leave gaps in [start_offset, local_start_offset). Returns where the last one
- * ends, or else `start_offset`. Other gaps are damage, and do not count. */
+/* Where the log starts after the deleted copies: those at its start, and orphans anywhere below the
+ * local start. Other gaps are damage, and do not count. */
 int64_t catalog_start_after_deletions(const struct catalog *c, const struct lineage *lineage,
 				      int64_t start_offset, int64_t local_start_offset);
 

@@ -164,7 +164,7 @@ static bool leader_may_delete(const struct remote_partition *rp, const struct pa
 			      const struct remote_segment *s)
 {
 	int64_t start_offset = log_start_offset(p->log);
-	struct lineage lineage = remote_lineage(p);
+	struct lineage lineage = remote_confirmed_lineage(p);
 	int64_t end_offset;
 
 	if (s->state == REMOTE_DELETE_STARTED)
@@ -205,7 +205,7 @@ static bool segment_is_obsolete(const struct remote_partition *rp, const struct 
 		return false;
 	if (s->is_abandoned)
 		return true;
-	if (s->image_offset <= rp->expired_view.orphan_image_offset)
+	if (copy_is_orphan(rp, s))
 		return orphan_is_ours(rp, s);
 	return leader && leader_may_delete(rp, leader, s);
 }

@@ -7,6 +7,8 @@
  * deleted; without the header, it could also be one that the reader has not heard of yet. The
  * offset follows the id of this topic: in a record from another cluster, it means nothing.
  *
+ * A second header marks the deletion of an orphan (see expire.c), which may be above the log start.
+ *
  * Source: RemoteLogMetadataSerde.java. */
 #include "remote/remote_int.h"
 
@@ -17,6 +19,7 @@
 
 #define IMAGE_OFFSET_HEADER "kavka.metadata.offset"
 #define IMAGE_OFFSET_HEADER_BYTES (sizeof(struct uuid) + 8)
+#define ORPHAN_HEADER "kavka.orphan"
 #define VALUE_BYTES_MAX ((size_t)16 << 20)
 
 /* ---- Writing --------------------------------------------------------------------------------- */
@@ -78,8 +81,10 @@ struct slice records_encode(const struct remote_partition *rp,
 {
 	bool is_start = state == REMOTE_COPY_STARTED;
 	uint8_t image_offset[IMAGE_OFFSET_HEADER_BYTES];
-	const struct record_header header = {STR_LIT(IMAGE_OFFSET_HEADER),
-					     {.data = image_offset, .len = sizeof(image_offset)}};
+	const struct record_header headers[] = {
+		{STR_LIT(IMAGE_OFFSET_HEADER), {.data = image_offset, .len = sizeof(image_offset)}},
+		{STR_LIT(ORPHAN_HEADER), SLICE_NULL},
+	};
 	struct slice batch = SLICE_NULL;
 	struct batch_builder builder;
 	struct out value;
@@ -89,15 +94,18 @@ struct slice records_encode(const struct remote_partition *rp,
 	batch_builder_init(&builder, &BATCH_OPTIONS_DEFAULT);
 	out_init(&value, VALUE_BYTES_MAX);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
+		bool is_orphan = state == REMOTE_DELETE_STARTED && copy_is_orphan(rp, segments[i]);
+
 		out_reset(&value);
 		put_be64(image_offset + sizeof(struct uuid),
 			 (uint64_t)(is_start ? segments[i]->image_offset : rp->topic_image_offset));
 		rc = is_start ? encode_start(rp, segments[i], &value)
 			      : encode_update(rp, segments[i], state, &value);
 		if (rc == 0)
-			rc = batch_builder_add(
-				&builder, env_wall_ms(rp->remote->shard->env), SLICE_NULL,
-				(struct slice){.data = value.data, .len = value.len}, &header, 1);
+			rc = batch_builder_add(&builder, env_wall_ms(rp->remote->shard->env),
+					       SLICE_NULL,
+					       (struct slice){.data = value.data, .len = value.len},
+					       headers, is_orphan ? 2 : 1);
 	}
 	if (rc == 0)
 		rc = batch_builder_finish(&builder, NULL, &batch);
@@ -130,6 +138,17 @@ static int64_t image_offset_of(const struct remote *remote, const struct record 
 		    memcmp(header.value.data, &remote->topic.id, sizeof(struct uuid)) == 0)
 			return (int64_t)be64(header.value.data + sizeof(struct uuid));
 	return IMAGE_OFFSET_UNKNOWN;
+}
+
+static bool has_orphan_header(const struct record *record)
+{
+	struct record_header header;
+	const uint8_t *pos = NULL;
+
+	while (record_header_next(record, &pos, &header))
+		if (str_is(header.key, ORPHAN_HEADER))
+			return true;
+	return false;
 }
 
 /* `offset` is that of a record's header. */
@@ -201,6 +220,8 @@ static int apply_update(struct remote *remote,
 		remote->topic.min_uploader_id = MIN(remote->topic.min_uploader_id, in->broker_id);
 	if (!s || !catalog_move(&rp->catalog, s, (enum remote_state)state))
 		return 0;
+	if (state == REMOTE_DELETE_STARTED && has_orphan_header(record))
+		rp->catalog.orphan_end_offset = MAX(rp->catalog.orphan_end_offset, s->end_offset);
 	if (state == REMOTE_COPY_FINISHED && in->custom_metadata.data)
 		s->custom_metadata = slice_copy(in->custom_metadata.data, in->custom_metadata.len);
 	note_topic_image(rp, image_offset);

@@ -62,10 +62,18 @@ struct lineage remote_lineage(const struct partition *p)
 	struct lineage lineage = {
 		.end_offset = log_end_offset(p->log),
 		.first_image_offset = p->tier ? p->tier->tiered_offset : INT64_MAX,
-		.last_image_offset = image_offset(replica_set_image(p->set)),
+		.last_image_offset = INT64_MAX,
 	};
 
 	lineage.epochs = log_epochs(p->log, &lineage.count);
+	return lineage;
+}
+
+struct lineage remote_confirmed_lineage(const struct partition *p)
+{
+	struct lineage lineage = remote_lineage(p);
+
+	lineage.last_image_offset = image_offset(replica_set_image(p->set));
 	return lineage;
 }
 
@@ -132,7 +140,7 @@ bool remote_status(const struct shard *on, const struct partition *p, struct rem
 /* Tells the log how far its local records have copies. */
 static void remote_update_copied(struct remote_partition *rp, struct partition *p)
 {
-	struct lineage lineage = remote_lineage(p);
+	struct lineage lineage = remote_confirmed_lineage(p);
 	int64_t known_offset = log_copied_end_offset(p->log);
 	int64_t offset = rp->has_lost_copies ? log_local_start_offset(p->log) : known_offset;
 

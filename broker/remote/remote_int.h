@@ -135,6 +135,9 @@ void remote_partition_step(struct remote_partition *rp);
 struct partition *remote_replica(const struct remote_partition *rp);
 /* Borrowed until the log changes. */
 struct lineage remote_lineage(const struct partition *p);
+/* The same without copies from a later image than the replica's. It must not give up local records
+ * for those: it may yet learn that tiering was off before them, and then drop all remote ones. */
+struct lineage remote_confirmed_lineage(const struct partition *p);
 /* Borrows from both. */
 struct tiered_segment remote_segment_name(const struct remote_partition *rp,
 					  const struct remote_segment *segment);
@@ -205,6 +208,10 @@ void upload_step(struct remote_partition *rp, struct partition *p);
 bool upload_has_segment(const struct upload *upload, struct uuid id); /* NULL is fine */
 void upload_free(struct upload *upload);                              /* the same */
 
+static inline bool copy_is_orphan(const struct remote_partition *rp, const struct remote_segment *s)
+{
+	return s->image_offset <= rp->expired_view.orphan_image_offset;
+}
 void expire_step(struct remote_partition *rp, struct partition *p);
 void deletion_free(struct deletion *deletion); /* NULL is fine */
 

@@ -15,7 +15,7 @@
 
 static bool segment_is_suitable(const struct remote_segment *s, const struct partition *p)
 {
-	struct lineage lineage = remote_lineage(p);
+	struct lineage lineage = remote_confirmed_lineage(p);
 
 	return s->state == REMOTE_COPY_FINISHED && !s->was_restored &&
 	       lineage_admits(&lineage, s) &&

@@ -130,6 +130,8 @@ static void test_the_log_start_passes_only_gaps_of_deleted_copies(void **state U
 	finish(60, 80, 0, -1);
 	assert_int_equal(catalog_start_after_deletions(&catalog, &lineage, 0, 300), 0);
 	assert_true(catalog_move(&catalog, deleted, REMOTE_DELETE_STARTED));
+	assert_int_equal(catalog_start_after_deletions(&catalog, &lineage, 0, 300), 20);
+	catalog.orphan_end_offset = 100;
 	assert_int_equal(catalog_start_after_deletions(&catalog, &lineage, 20, 40), 20);
 	assert_int_equal(catalog_start_after_deletions(&catalog, &lineage, 20, 80), 60);
 	assert_int_equal(catalog_start_after_deletions(&catalog, &lineage, 0, 300), 100);
