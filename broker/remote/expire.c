@@ -183,19 +183,16 @@ static bool leader_may_delete(const struct remote_partition *rp, const struct pa
 				   end_offset) >= end_offset;
 }
 
-/* An unfinished orphan is left to its uploader while that is alive: it may still write objects,
- * and only the record lets it find them after a crash. */
-static bool orphan_is_ours(const struct remote_partition *rp, const struct remote_segment *s)
+/* The process that has started a copy may write its objects after any deletion, and a crash would
+ * then leak them. So the copy is left to that process, until its broker has registered again or
+ * has been unregistered. A broker epoch is the offset of its registration. */
+static bool uploader_may_run(const struct remote_partition *rp, const struct remote_segment *s)
 {
 	const struct shard *shard = rp->remote->shard;
+	const struct image_broker *uploader = image_broker(shard->image, s->broker_id);
 
-	if (s->state == REMOTE_COPY_STARTED && s->image_offset != IMAGE_OFFSET_UNKNOWN) {
-		const struct image_broker *uploader = image_broker(shard->image, s->broker_id);
-
-		if (uploader && !uploader->fenced)
-			return s->broker_id == shard->broker->node_id;
-	}
-	return rp->expired_view.is_cleaner;
+	return uploader && s->broker_id != shard->broker->node_id &&
+	       s->image_offset != IMAGE_OFFSET_UNKNOWN && uploader->epoch <= s->image_offset;
 }
 
 static bool segment_is_obsolete(const struct remote_partition *rp, const struct partition *leader,
@@ -205,8 +202,10 @@ static bool segment_is_obsolete(const struct remote_partition *rp, const struct 
 		return false;
 	if (s->is_abandoned)
 		return true;
+	if (s->state == REMOTE_COPY_STARTED && uploader_may_run(rp, s))
+		return false;
 	if (copy_is_orphan(rp, s))
-		return orphan_is_ours(rp, s);
+		return rp->expired_view.is_cleaner;
 	return leader && leader_may_delete(rp, leader, s);
 }
 
