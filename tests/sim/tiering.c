@@ -32,7 +32,6 @@ struct tiering {
 	bool is_writing;
 	int64_t read_offset;
 	bool is_reading, reads_randomly;
-	int64_t listed_offset;
 	int64_t switches_until_us; /* 0: local retention applies from the start */
 	int64_t end_us;
 };
@@ -73,7 +72,9 @@ static void write_done(void *owner, const void *response)
 	} else {
 		client_refresh(&t->client);
 	}
-	client_at(&t->client, error ? 100 : 10, write_next, t);
+	/* At full speed, local retention may be shorter than a new follower's first fetch. */
+	client_at(&t->client, error || (s->is_peaceful && t->write_end == INT64_MAX) ? 100 : 10,
+		  write_next, t);
 }
 
 static void write_next(void *ctx)
@@ -400,10 +401,10 @@ static void elect(struct tiering *t, int32_t leader)
 static void listed(void *owner, const void *response)
 {
 	const struct list_offsets_response *m = response;
-	struct tiering *t = owner;
+	int64_t *offset = owner;
 
 	if (m && m->topics->partitions->error_code == KERR_NONE)
-		t->listed_offset = m->topics->partitions->offset;
+		*offset = m->topics->partitions->offset;
 }
 
 static int64_t list_offset(struct tiering *t, int64_t timestamp)
@@ -414,19 +415,21 @@ static int64_t list_offset(struct tiering *t, int64_t timestamp)
 		.name = t->client.topic, .partitions = &partition, .partitions_count = 1};
 	const struct list_offsets_request request = {
 		.replica_id = -1, .topics = &topic, .topics_count = 1};
+	int64_t *offset = xmalloc(sizeof(*offset)); /* responses may come after the return */
 
-	t->listed_offset = INT64_MIN;
-	for (begin(t); t->listed_offset == INT64_MIN; wait_for(t, "ListOffsets"))
+	for (*offset = INT64_MIN, begin(t); *offset == INT64_MIN; wait_for(t, "ListOffsets"))
 		client_ask(&t->client, client_any_broker(&t->client), API_LIST_OFFSETS, 7, &request,
-			   listed, t);
-	return t->listed_offset;
+			   listed, offset);
+	return *offset;
 }
 
 static void check_timestamp(struct tiering *t, int64_t offset)
 {
-	if (list_offset(t, FIRST_TIMESTAMP + offset) != offset)
+	int64_t found = list_offset(t, FIRST_TIMESTAMP + offset);
+
+	if (found != offset)
 		sim_fail(t->client.sim, "the timestamp of offset %" PRId64 " is found at %" PRId64,
-			 offset, t->listed_offset);
+			 offset, found);
 }
 
 /* Every broker leads once, as a new replica if it has none. */
@@ -518,7 +521,7 @@ static void check_missed_switch(struct tiering *t)
 	struct sim *s = t->client.sim;
 	const struct node_list replicas = tiering_topic(t)->partitions->replicas;
 	struct sim_node *n = &s->node[replicas.ids[replicas.count - 1] - 1];
-	int64_t kept_offset = t->acked_end;
+	int64_t kept_offset = t->acked_end, start_offset;
 	struct remote_status status;
 
 	set_config(t, "remote.log.delete.on.disable", "true");
@@ -532,9 +535,10 @@ static void check_missed_switch(struct tiering *t)
 		wait_for(t, "the deletion of the old copies");
 	await_uploads(t, &status);
 	let_pass(s, 1000); /* the log start follows at the leader's next step */
-	if (list_offset(t, LIST_EARLIEST) > kept_offset)
-		sim_fail(s, "the switch has moved the log start to %" PRId64, t->listed_offset);
-	read_from(t, t->listed_offset);
+	start_offset = list_offset(t, LIST_EARLIEST);
+	if (start_offset > kept_offset)
+		sim_fail(s, "the switch has moved the log start to %" PRId64, start_offset);
+	read_from(t, start_offset);
 }
 
 /* The deletion of the old copies is held up until tiering is enabled again, which the leader does
