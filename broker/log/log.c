@@ -243,6 +243,16 @@ int log_segment_create(struct log *log, int64_t base_offset)
 	return 0;
 }
 
+/* Sealing adds the entry with the largest timestamp. Neither a flush nor recovery returns to a
+ * segment whose records are all flushed. */
+static int sync_time_index(struct segment *s)
+{
+	int rc = file_use(s->log->pool, &s->times.file, s->log->path, s->base_offset,
+			  segment_suffix(s, SEGMENT_TIMEINDEX), 0);
+
+	return rc < 0 ? rc : log_fsync(log_env(s->log), s->times.file.ref->fd);
+}
+
 int log_roll_to(struct log *log, int64_t base_offset, struct err *err)
 {
 	struct segment *old = log_active(log);
@@ -257,6 +267,8 @@ int log_roll_to(struct log *log, int64_t base_offset, struct err *err)
 	rc = segment_seal(old);
 	if (rc == 0 && log->recovery_point < log->end_offset)
 		rc = segment_mark(old);
+	else if (rc == 0 && old->times.count > 0)
+		rc = sync_time_index(old);
 	if (rc < 0)
 		return log_error(log, rc, err, "rolling a segment");
 	log->producers.end_offset = base_offset;

@@ -32,7 +32,8 @@ static int search_skip_older(struct remote_partition *rp, const struct piece *pi
 		int64_t offset = piece->segment->start_offset +
 				 be32(index.data + (low - 1) * TIME_INDEX_ENTRY_BYTES + 8);
 
-		search->offset = MAX(search->offset, MIN(offset, piece->end_offset - 1));
+		if (offset < piece->segment->end_offset) /* the index has no checksum */
+			search->offset = MAX(search->offset, MIN(offset, piece->end_offset - 1));
 	}
 	return 0;
 }
