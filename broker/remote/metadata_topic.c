@@ -159,6 +159,7 @@ static void produce_answered(struct node_queues *queues, struct list_node *sent,
 		(void)list_pop_front(sent);
 	if (rc < 0 || in->responses_count != 1 || in->responses->partition_responses_count != 1)
 		return;
+	assert(write != NULL);
 	result = in->responses->partition_responses;
 	if (result->error_code == KERR_NONE) {
 		write->offset = result->base_offset;

@@ -370,6 +370,21 @@ has_no_objects()
 	done
 }
 
+@test "tiered storage: records whose metadata are lost are an error, and the log start stays" {
+	create
+	put_remote 1 5
+	"$support_dir/broker" stop "$BATS_FILE_TMPDIR/broker"
+	find "$BATS_FILE_TMPDIR/broker" -path '*/__remote_log_metadata-*/*' ! -name partition.metadata -delete
+	"$support_dir/broker" restart "$BATS_FILE_TMPDIR/broker"
+	put_remote 6 10
+	offset_is earliest 0
+	"$KAVKA_BIN" consume "$T" -b "$BROKER" --partition 0 --offset 0 -q >consumed 2>&1 3>&- &
+	wait_for 60 grep -q "$T-0: cannot read remote records: no segment" "$BATS_FILE_TMPDIR/broker/log"
+	kill $! || true
+	run ! grep -x '[0-9]*' consumed
+	[ "$(k consume "$T" --partition 0 --offset 5 -c 1 -q)" = 6 ]
+}
+
 @test "tiered storage: topic configs are validated" {
 	run ! create cleanup.policy=compact
 	[[ $output == *"only supports topics with cleanup.policy=delete"* ]]
