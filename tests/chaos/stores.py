@@ -51,8 +51,9 @@ class Directory:
     def down(self):
         away = self.root.rename(self.root.with_name("store-away"))
         yield
-        if self.root.exists():
-            raise harness.Failed("a broker has replaced the missing directory")
+        # A broker that starts meanwhile creates an empty directory, which the rename replaces.
+        if files_below(self.root):
+            raise harness.Failed("a broker has written to a replacement of the directory")
         away.rename(self.root)
 
     @contextlib.contextmanager
