@@ -5,7 +5,7 @@ load common
 
 setup_file()
 {
-	[ -z "${BROKER:-}" ] && [ "${KAVKA_BROKER:-kavka}" = kavka ] || skip "of kavka's own broker"
+	[ -z "${BROKER:-}" ] && [ "${KAVKA_BROKER:-kavka}" = kavka ] || return 0
 	export STORE=$BATS_FILE_TMPDIR/store
 	suite_start "kavka.remote.storage.url=$STORE" log.retention.check.interval.ms=100 \
 		remote.log.manager.task.interval.ms=50 remote.log.manager.task.retry.backoff.max.ms=100 \
@@ -21,6 +21,7 @@ teardown_file()
 
 setup()
 {
+	[ -n "${BROKER_IS_OURS:-}" ] || skip "of kavka's own broker"
 	fresh_name
 }
 
