@@ -172,7 +172,8 @@ bool metadata_topic_is_led_here(const struct remote *remote, struct partition_ke
 
 /* The caller's memory until `done`. */
 struct metadata_write {
-	/* The records are committed, and applied to the catalog. */
+	/* The records are committed. They are applied to the catalog too, unless the topic has just
+	 * lost earlier ones. */
 	void (*done)(struct metadata_write *write);
 
 	struct list_node link;

@@ -195,6 +195,12 @@ static void finish_written(struct metadata_write *write)
 	struct remote_partition *rp = u->rp;
 	const struct remote_segment *recorded = catalog_get(&rp->catalog, u->segment->id);
 
+	/* The metadata topic has lost records, and this one has an offset that was read before. The
+	 * objects must stay: every broker will find the copy finished. */
+	if (recorded && recorded->state == REMOTE_COPY_STARTED) {
+		metadata_topic_write(rp, write, &u->segment, 1, REMOTE_COPY_FINISHED);
+		return;
+	}
 	u->is_busy = false;
 	u->is_abandoned = !recorded || recorded->state != REMOTE_COPY_FINISHED;
 	if (!u->is_abandoned) {

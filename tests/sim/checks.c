@@ -235,7 +235,9 @@ void checks_step(struct life *l)
 			continue;
 		REPLICA_SET_FOREACH (set, p) {
 			if (!p->log || str_is(p->topic, DAMAGED_TOPIC) ||
-			    str_is(p->topic, UNCLEAN_TOPIC))
+			    str_is(p->topic, UNCLEAN_TOPIC) ||
+			    (l->node->sim->loses_remote_metadata &&
+			     str_is(p->topic, REMOTE_METADATA_TOPIC)))
 				continue;
 			check_replica(l, p);
 			committed_look(l, p);

@@ -179,6 +179,7 @@ struct sim {
 	struct sharers *sharers;         /* sim_share only, which has no other groups */
 	struct remote_store *store;      /* sim_tiered only, which has no other clients */
 	struct tiering *tiering;
+	bool refuses_uploads, loses_remote_metadata;
 	uint64_t transactions;           /* committed */
 	uint64_t crashes, losses, stops, elections, produced, consumed, delivered, commits, changes,
 		voter_changes;

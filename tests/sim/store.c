@@ -75,6 +75,8 @@ static int store_upload(struct remote_store *base, struct env *env,
 	struct stored *segment = xcalloc(1, sizeof(*segment));
 	int rc = store_fault(store, err);
 
+	if (rc == 0 && store->sim->refuses_uploads)
+		rc = err_set(err, E_UNREACHABLE, "the store refuses uploads");
 	if (rc == 0)
 		rc = piece_read(env, &upload->log, &segment->log);
 	for (int i = 0; rc == 0 && i < TIERED_INDEX_COUNT; i++)

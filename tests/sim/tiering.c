@@ -8,11 +8,12 @@
  *
  * In the end, each replica in turn must serve all records from offset 0. Then come DeleteRecords,
  * a switch that a broker misses, and the deletion of the topic. Further topics see a switch that
- * their leader misses, and an unclean election.
+ * their leader misses, and unclean elections of their own and of the metadata topic.
  *
  * No object may outlive its upload's failure or its topic. */
 #include "sim/transfers.h"
 
+#include "remote/partitioner.h"
 #include "remote/remote.h"
 
 #include <inttypes.h>
@@ -26,6 +27,7 @@
 
 struct tiering {
 	struct client client;
+	int32_t moved_index; /* the partition that reassign() moves */
 	/* The producer writes the numbers below write_end. From `fork_offset` on, they are those
 	 * of a second history. */
 	int64_t acked_end, write_end, fork_offset;
@@ -190,7 +192,7 @@ static void create(struct tiering *t, int16_t replica_count, const char *min_ins
 static void reassign(struct tiering *t, int32_t *replicas, int32_t count)
 {
 	struct alter_partition_reassignments_request_reassignable_partition partition = {
-		.replicas = replicas, .replicas_count = count};
+		.partition_index = t->moved_index, .replicas = replicas, .replicas_count = count};
 	struct alter_partition_reassignments_request_reassignable_topic topic = {
 		.name = t->client.topic, .partitions = &partition, .partitions_count = 1};
 	const struct alter_partition_reassignments_request request = {
@@ -447,22 +449,29 @@ static void check_all_leaders(struct tiering *t)
 	}
 }
 
-static void check_delete_records(struct tiering *t)
+static void delete_records(struct tiering *t, int64_t offset)
 {
-	struct sim *s = t->client.sim;
-	struct delete_records_request_partition partition = {.offset = t->acked_end / 2};
+	struct delete_records_request_partition partition = {.offset = offset};
 	struct delete_records_request_topic topic = {
 		.name = t->client.topic, .partitions = &partition, .partitions_count = 1};
 	const struct delete_records_request request = {
 		.topics = &topic, .topics_count = 1, .timeout_ms = 1000};
+
+	client_ask(&t->client, client_any_broker(&t->client), API_DELETE_RECORDS, 2, &request,
+		   ignore, t);
+}
+
+static void check_delete_records(struct tiering *t)
+{
+	struct sim *s = t->client.sim;
+	int64_t offset = t->acked_end / 2;
 	struct remote_status before, after;
 
 	await_uploads(t, &before);
 	for (begin(t); sim_store_bytes(s->store) == before.remote_bytes; wait_for(t, "a deletion"))
-		client_ask(&t->client, client_any_broker(&t->client), API_DELETE_RECORDS, 2,
-			   &request, ignore, t);
+		delete_records(t, offset);
 	await_uploads(t, &after);
-	read_from(t, partition.offset);
+	read_from(t, offset);
 }
 
 /* By its id: the brokers may create it again. */
@@ -600,6 +609,68 @@ static void check_unclean_election(struct sim *s)
 	check_delete_topic(t);
 }
 
+static const struct image_partition *moved_partition(const struct tiering *t)
+{
+	return &tiering_topic(t)->partitions[t->moved_index];
+}
+
+/* Moves the metadata of t's partition to two brokers that do not lead it. Returns their topic. */
+static struct tiering *move_metadata_away(const struct tiering *t)
+{
+	struct sim *s = t->client.sim;
+	struct tiering *metadata = tiering_new(s, REMOTE_METADATA_TOPIC);
+	int32_t leader = tiering_topic(t)->partitions->leader, ids[2], count = 0;
+
+	for (int32_t id = 1; count < 2; id++)
+		if (s->node[id - 1].is_broker && id != leader)
+			ids[count++] = id;
+	metadata->moved_index = metadata_partition(tiering_topic(t)->id, 0,
+						   tiering_topic(metadata)->partition_count);
+	set_config(metadata, "min.insync.replicas", "1");
+	set_config(metadata, "unclean.leader.election.enable", "true");
+	for (begin(metadata);
+	     moved_partition(metadata)->replicas.count != 2 || !checks_are_whole(s);
+	     wait_for(metadata, "the reassignment"))
+		reassign(metadata, ids, count);
+	return metadata;
+}
+
+/* The metadata lose the records after the start of an upload. Its finish then gets an offset that
+ * the uploader has already read. */
+static void check_lost_metadata(struct sim *s)
+{
+	struct tiering *t = tiering_new(s, "forgotten"), *metadata;
+	const struct image_partition *p;
+	struct sim_node *first, *second;
+	struct remote_status status;
+
+	for (begin(t); !tiering_topic(t); wait_for(t, "the topic"))
+		create(t, 1, "1", "false");
+	write_until(t, ROUND_RECORDS);
+	await_uploads(t, &status);
+	metadata = move_metadata_away(t);
+	p = moved_partition(metadata);
+	first = &s->node[p->leader - 1];
+	second = &s->node[p->replicas.ids[p->replicas.ids[0] == p->leader] - 1];
+	s->refuses_uploads = s->loses_remote_metadata = true;
+	write_until(t, 2 * ROUND_RECORDS);
+	let_pass(s, 1000);
+	stop(t, second);
+	for (begin(t); list_offset(t, LIST_EARLIEST) < ROUND_RECORDS;)
+		delete_records(t, ROUND_RECORDS);
+	let_pass(s, 1000);
+	stop(t, first);
+	s->refuses_uploads = false;
+	let_pass(s, 3000);
+	sim_node_start(second);
+	for (begin(t); moved_partition(metadata)->leader != (int32_t)second->index + 1;)
+		wait_for(t, "the unclean election");
+	sim_node_start(first);
+	await_uploads(t, &status);
+	read_from(t, ROUND_RECORDS);
+	check_delete_topic(t);
+}
+
 static void check_transactions(struct sim *s)
 {
 	struct tiering *t = tiering_new(s, TRANSFERS_TOPIC);
@@ -631,4 +702,6 @@ void tiering_end(struct sim *s)
 	if (world_below(&s->world, 4) == 0)
 		check_stale_leader(s);
 	check_unclean_election(s);
+	if (world_below(&s->world, 2) == 0)
+		check_lost_metadata(s);
 }
