@@ -295,7 +295,7 @@ void consumer_part_seek(struct consumer *k, struct kpart *part, int64_t offset)
 	part->seek_count++;
 	part->fail_count = 0;
 	part->not_before_ms = 0;
-	part->is_at_end = part->is_checking = false;
+	part->is_at_end = part->is_checking = part->has_storage_error = false;
 	part->position_epoch = part->fetched_epoch = part->checked_epoch = -1;
 	if (offset >= 0) {
 		part->state = PART_READY;
@@ -846,6 +846,17 @@ int consumer_check_reachable(struct consumer *k, struct err *err)
 		if (node_id < 0 && part->index < part->metadata->partition_count)
 			return err_set(err, E_UNREACHABLE, "%.*s-%d has no leader",
 				       STR(part->topic), part->index);
+		if (part->has_storage_error && !part->is_paused &&
+		    part->fetch_offset < part->end_offset) {
+			err_set(err, E_UNREACHABLE,
+				"%.*s-%d: broker %d cannot read offset %lld from its disk or "
+				"object store (see its log)",
+				STR(part->topic), part->index, node_id,
+				(long long)part->fetch_offset);
+			if (err)
+				err->kafka_error = KERR_KAFKA_STORAGE_ERROR;
+			return E_UNREACHABLE;
+		}
 		needs_coordinator |= !k->options.is_share && part->position == OFFSET_NONE;
 	}
 	if (needs_coordinator && !str_is_null(k->member.group))

@@ -59,6 +59,7 @@ struct kpart {
 	struct fetcher *asked_of;	/* whose Fetch response counts; NULL: nobody's */
 	unsigned asked_seek_count;
 	unsigned fail_count;
+	bool has_storage_error;		/* in the last Fetch response */
 	int64_t not_before_ms;		/* backoff */
 	int32_t preferred_node;		/* a follower to read from; -1 */
 	int64_t preferred_until_ms;

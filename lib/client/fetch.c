@@ -487,6 +487,7 @@ static void part_answered(struct consumer *k, struct kpart *part, const struct c
 	/* The leader changed meanwhile: whose records these are is not certain. */
 	if (part->is_checking || epoch_is_open(part))
 		return;
+	part->has_storage_error = d->error_code == KERR_KAFKA_STORAGE_ERROR;
 	if (d->error_code) {
 		part_error(k, part, f->node_id, d);
 		return;

@@ -301,9 +301,10 @@ static int reader_idle(struct reader *r, struct reading *out, struct err *err)
 							 CC_DEFAULT_API_TIMEOUT_MS))
 		return 0;
 	rc = consumer_check_reachable(r->consumer, err);
+	if (rc == 0 || err->kafka_error == KERR_KAFKA_STORAGE_ERROR)
+		r->failed = waiting;
 	if (rc < 0)
 		return rc;
-	r->failed = waiting;
 	return err_set(err, E_TIMEOUT,
 		       "%.*s-%d: offsets %" PRId64 " to %" PRId64
 		       " are still not readable (is a transaction open? see kavka transactions)",

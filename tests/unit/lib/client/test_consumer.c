@@ -1478,6 +1478,34 @@ static void a_partition_without_a_leader_is_unreachable(void **state)
 	teardown(&f);
 }
 
+static bool has_retried_fetch(void *ctx)
+{
+	return ((struct mock *)ctx)->asked[API_FETCH] >= 2;
+}
+
+static void a_storage_error_is_reported_while_it_lasts(void **state)
+{
+	struct fixture f;
+	struct consumer_batch b;
+	struct err err = {0};
+
+	(void)state;
+	setup(&f, 1, "");
+	put(&f, 0, 1, COMPRESSION_NONE, -1, false);
+	f.m.scripts[API_FETCH] = (struct mock_script){
+		.wrong = MOCK_ERROR, .code = KERR_KAFKA_STORAGE_ERROR, .count = 1000000};
+	assign(&f, 0, 0);
+	assert_int_equal(consumer_poll(f.k, 0, &b, NULL), 0);
+	assert_int_equal(client_wait(f.c, has_retried_fetch, &f.m, WAIT_MS), 0);
+	assert_int_equal(consumer_check_reachable(f.k, &err), E_UNREACHABLE);
+	assert_int_equal(err.kafka_error, KERR_KAFKA_STORAGE_ERROR);
+	assert_non_null(strstr(err.text, "cannot read offset 0"));
+	f.m.scripts[API_FETCH].count = 0;
+	read_count(&f, 1);
+	assert_int_equal(consumer_check_reachable(f.k, &err), 0);
+	teardown(&f);
+}
+
 static bool has_three_coordinator_lookups(void *ctx)
 {
 	return ((struct mock *)ctx)->asked[API_FIND_COORDINATOR] >= 3;
@@ -1648,6 +1676,7 @@ int main(void)
 		cmocka_unit_test(a_missing_partition_is_looked_up_with_a_backoff),
 		cmocka_unit_test(leader_epochs_are_checked_with_one_request),
 		cmocka_unit_test(a_partition_without_a_leader_is_unreachable),
+		cmocka_unit_test(a_storage_error_is_reported_while_it_lasts),
 		cmocka_unit_test(a_member_without_a_coordinator_is_unreachable),
 		cmocka_unit_test(a_refused_member_of_the_new_protocol_is_told),
 		cmocka_unit_test(a_member_that_was_thrown_out_comes_back),
