@@ -163,7 +163,7 @@ static void topic_report(const struct uploads *u, const struct watched_topic *t,
 	}
 	if (stuck)
 		finding(u->d, LEVEL_WARN, "uploads", subject,
-			"search that broker's log for 'cannot upload'; if the store is the cause, "
+			"search that broker's log for 'broker/remote'; if the store is the cause, "
 			"run kavka doctor --broker-config FILE there, with the broker's "
 			"environment",
 			"the upload backlog of %s is stuck and fills the disk: no upload has "
