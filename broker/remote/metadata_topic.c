@@ -190,6 +190,21 @@ static void feed_send(struct remote *remote, struct feed *feed)
 		       metadata->leader, &feed->item);
 }
 
+/* Takes a partition's feed out of those that a request was sent for; NULL if it is not one of them.
+ * Apache Kafka does not respond in the order of the request. */
+static struct feed *feed_answered(struct list_node *sent, int32_t index)
+{
+	struct feed *feed;
+
+	LIST_FOREACH (sent, feed, struct feed, item.link) {
+		if (feed->index != index)
+			continue;
+		list_remove(&feed->item.link);
+		return feed;
+	}
+	return NULL;
+}
+
 static void feed_failed(struct feed *feed, int16_t error)
 {
 	bool is_transient = kafka_error_is_retriable(error) && error != KERR_CORRUPT_MESSAGE;
@@ -300,17 +315,15 @@ static void fetch_answered(struct node_queues *queues, struct list_node *sent, i
 	const struct fetch_response *in = response;
 	const struct fetch_response_fetchable_topic_response *topic =
 		rc == 0 && in->responses_count == 1 ? in->responses : NULL;
-	struct list_node *node;
 
-	/* Without a session, a response has the order of its request. */
-	for (int32_t i = 0; (node = list_pop_front(sent)) != NULL; i++) {
-		struct feed *feed = LIST_ENTRY(node, struct feed, item.link);
+	for (int32_t i = 0; topic && i < topic->partitions_count; i++) {
+		struct feed *feed = feed_answered(sent, topic->partitions[i].partition_index);
 
-		if (topic && i < topic->partitions_count &&
-		    topic->partitions[i].partition_index == feed->index &&
-		    feed_take(remote, feed, &topic->partitions[i]))
+		if (feed && feed_take(remote, feed, &topic->partitions[i]))
 			feed_send(remote, feed);
 	}
+	while (!list_empty(sent))
+		(void)list_pop_front(sent);
 	if (topic)
 		writes_complete(remote);
 }
@@ -368,15 +381,15 @@ static void lookup_answered(struct node_queues *queues, struct list_node *sent, 
 	const struct list_offsets_response *in = response;
 	const struct list_offsets_response_topic_response *topic =
 		rc == 0 && in->topics_count == 1 ? in->topics : NULL;
-	struct list_node *node;
 
-	for (int32_t i = 0; (node = list_pop_front(sent)) != NULL; i++) {
-		struct feed *feed = LIST_ENTRY(node, struct feed, item.link);
+	for (int32_t i = 0; topic && i < topic->partitions_count; i++) {
+		struct feed *feed = feed_answered(sent, topic->partitions[i].partition_index);
 
-		if (topic && i < topic->partitions_count &&
-		    topic->partitions[i].partition_index == feed->index)
+		if (feed)
 			feed_take_lookup(remote, feed, &topic->partitions[i]);
 	}
+	while (!list_empty(sent))
+		(void)list_pop_front(sent);
 }
 
 /* ---- Life ------------------------------------------------------------------------------------ */
