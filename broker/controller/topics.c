@@ -5,6 +5,7 @@
 #include "base/java_string.h"
 #include "base/os/libc.h"
 #include "base/say.h"
+#include "metadata/tombstone.h"
 #include "wire/errors.h"
 
 #include <stdio.h>
@@ -598,7 +599,7 @@ static bool has_tiered_topic(const struct image *image)
 {
 	const struct image_config *c = image_config_next(image, NULL);
 
-	while (c && c->tiered_offset < 0)
+	while (c && !image_config_is_tiered(c))
 		c = image_config_next(image, c);
 	return c != NULL;
 }

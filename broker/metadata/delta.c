@@ -1,6 +1,7 @@
 #include "metadata/delta.h"
 
 #include "base/mem.h"
+#include "metadata/tombstone.h"
 
 /* Numbers never repeat in a process: an edit is this delta's between two publications. */
 static uint64_t edit_next(void)
@@ -15,7 +16,6 @@ void delta_init(struct image_delta *d, const struct image *from)
 	image_copy(&d->image, from);
 	d->edit = edit_next();
 	d->rollback = NULL;
-	d->is_snapshot = false;
 }
 
 void delta_fini(struct image_delta *d)
@@ -75,6 +75,12 @@ static int delta_transaction_record(struct image_delta *d, enum metadata_record_
 	return 0;
 }
 
+static void delta_no_op(struct image_delta *d, const struct no_op_record *r)
+{
+	if (!uuid_is_zero(r->tombstone_topic_id))
+		delta_set_tombstone(d, r->tombstone_topic_id, r->tombstone_offset);
+}
+
 int delta_replay(struct image_delta *d, enum metadata_record_type type, const void *record,
 		 int64_t offset, struct err *err)
 {
@@ -83,7 +89,7 @@ int delta_replay(struct image_delta *d, enum metadata_record_type type, const vo
 	case PARTITION_RECORD:
 	case PARTITION_CHANGE_RECORD:
 	case REMOVE_TOPIC_RECORD:
-	case CLEAR_ELR_RECORD: return delta_topic_record(d, type, record, err);
+	case CLEAR_ELR_RECORD: return delta_topic_record(d, type, record, offset, err);
 	case REGISTER_BROKER_RECORD:
 	case UNREGISTER_BROKER_RECORD:
 	case FENCE_BROKER_RECORD:
@@ -104,7 +110,7 @@ int delta_replay(struct image_delta *d, enum metadata_record_type type, const vo
 	case BEGIN_TRANSACTION_RECORD:
 	case END_TRANSACTION_RECORD:
 	case ABORT_TRANSACTION_RECORD: return delta_transaction_record(d, type, err);
-	case NO_OP_RECORD:
+	case NO_OP_RECORD: delta_no_op(d, record); return 0;
 	case ZK_MIGRATION_STATE_RECORD: return 0;
 	}
 	return err_set(err, E_CORRUPT, "unknown metadata record type %d", (int)type);

@@ -22,7 +22,6 @@ struct image_delta {
 	struct image image;           /* what there is so far */
 	uint64_t edit;                /* marks what this delta may change in place */
 	const struct image *rollback; /* before the open transaction, NULL: none is open */
-	bool is_snapshot;             /* the records' own offsets are not known */
 };
 
 void delta_init(struct image_delta *d, const struct image *from); /* borrows `from` */
@@ -60,7 +59,7 @@ const struct image *delta_publish(struct image_delta *d, int64_t offset, int32_t
 /* ---- Inside the folder: one function per family of records --------------------------------- */
 
 MUST_USE int delta_topic_record(struct image_delta *d, enum metadata_record_type type,
-				const void *record, struct err *err);
+				const void *record, int64_t offset, struct err *err);
 MUST_USE int delta_node_record(struct image_delta *d, enum metadata_record_type type,
 			       const void *record, int64_t offset, struct err *err);
 MUST_USE int delta_setting_record(struct image_delta *d, enum metadata_record_type type,

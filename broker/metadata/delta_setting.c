@@ -1,10 +1,8 @@
 /* Configs, features, client quotas, producer ids. */
 #include "metadata/delta.h"
 
-#include "base/java_string.h"
 #include "base/mem.h"
-
-#include <strings.h>
+#include "metadata/tombstone.h"
 
 static void setting_destroy(struct image_item *item)
 {
@@ -93,23 +91,11 @@ static struct config_item *config_own(struct image_delta *d, const struct image_
 	}
 	c->config.entries = entries;
 	c->config.entry_count = old ? old->entry_count : 0;
-	c->config.tiered_offset = old ? old->tiered_offset : -1;
 	pmap_put(&d->image.configs, d->edit, config_key_of(&c->config), &c->config.item);
 	return c;
 }
 
-/* Another spelling of the same value enables nothing. */
-static void config_note_tiering(struct image_config *c, struct str value, int64_t offset)
-{
-	if (value.data)
-		value = java_trim(value);
-	if (value.len != strlen("true") || strncasecmp(value.data, "true", value.len) != 0)
-		c->tiered_offset = -1;
-	else if (c->tiered_offset < 0)
-		c->tiered_offset = offset;
-}
-
-static void config_set(struct image_delta *d, const struct config_record *r, int64_t offset)
+static void config_set(struct image_delta *d, const struct config_record *r)
 {
 	const struct image_config *old =
 		image_config(&d->image, (enum config_resource)r->resource_type, r->resource_name);
@@ -122,9 +108,6 @@ static void config_set(struct image_delta *d, const struct config_record *r, int
 	if (!r->value.data && !found)
 		return;
 	c = config_own(d, old, r);
-	if (c->config.type == CONFIG_RESOURCE_TOPIC && str_is(r->name, TIERING_CONFIG))
-		config_note_tiering(&c->config, r->value,
-				    d->is_snapshot ? r->tiered_offset : offset);
 	entries = entries_of(c);
 	behind = c->config.entry_count - place;
 	if (r->value.data) /* before the old one goes: the new value may be in it */
@@ -146,6 +129,20 @@ static void config_set(struct image_delta *d, const struct config_record *r, int
 	c->config.entry_count--;
 	if (c->config.entry_count == 0)
 		delta_remove_config(d, c->config.type, c->config.name);
+}
+
+static void config_replay(struct image_delta *d, const struct config_record *r, int64_t offset)
+{
+	enum config_resource type = (enum config_resource)r->resource_type;
+	bool was_tiered = image_config_is_tiered(image_config(&d->image, type, r->resource_name));
+	const struct image_topic *topic;
+
+	config_set(d, r);
+	if (!was_tiered || image_config_is_tiered(image_config(&d->image, type, r->resource_name)))
+		return;
+	topic = image_topic_by_name(&d->image, r->resource_name);
+	if (topic)
+		delta_set_tombstone(d, topic->id, offset);
 }
 
 void delta_remove_config(struct image_delta *d, enum config_resource type, struct str name)
@@ -305,7 +302,7 @@ int delta_setting_record(struct image_delta *d, enum metadata_record_type type, 
 			 int64_t offset, struct err *err)
 {
 	switch (type) {
-	case CONFIG_RECORD: config_set(d, record, offset); return 0;
+	case CONFIG_RECORD: config_replay(d, record, offset); return 0;
 	case FEATURE_LEVEL_RECORD: return feature_set(d, record, err);
 	case CLIENT_QUOTA_RECORD: return quota_set(d, record, err);
 	default: assert(type == PRODUCER_IDS_RECORD); return producer_ids_set(d, record, err);

@@ -3,6 +3,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "metadata/tombstone.h"
 
 #define PARTITION_NO_CHANGE (-2) /* PartitionChangeRecord.Leader */
 #define PARTITIONS_MAX 10000000  /* of one topic: a bound for what a damaged record can ask for */
@@ -124,12 +125,16 @@ static int topic_add(struct image_delta *d, const struct topic_record *r, struct
 	return 0;
 }
 
-static int topic_remove(struct image_delta *d, const struct remove_topic_record *r, struct err *err)
+static int topic_remove(struct image_delta *d, const struct remove_topic_record *r, int64_t offset,
+			struct err *err)
 {
 	const struct image_topic *t = image_topic_by_id(&d->image, r->topic_id);
 
 	if (!t)
 		return err_set(err, E_CORRUPT, "removes a topic that does not exist");
+	if (image_config_is_tiered(image_config(&d->image, CONFIG_RESOURCE_TOPIC, t->name)) ||
+	    image_tombstone_offset(&d->image, t->id) >= 0)
+		delta_set_tombstone(d, t->id, offset);
 	item_ref(&t->item);
 	delta_remove_config(d, CONFIG_RESOURCE_TOPIC, t->name);
 	pmap_remove(&d->image.topics_by_name, d->edit, key_of_str(t->name));
@@ -288,11 +293,11 @@ static int clear_elr(struct image_delta *d, const struct clear_elr_record *r, st
 }
 
 int delta_topic_record(struct image_delta *d, enum metadata_record_type type, const void *record,
-		       struct err *err)
+		       int64_t offset, struct err *err)
 {
 	switch (type) {
 	case TOPIC_RECORD: return topic_add(d, record, err);
-	case REMOVE_TOPIC_RECORD: return topic_remove(d, record, err);
+	case REMOVE_TOPIC_RECORD: return topic_remove(d, record, offset, err);
 	case PARTITION_RECORD: return partition_add(d, record, err);
 	case PARTITION_CHANGE_RECORD: return partition_change(d, record, err);
 	default: assert(type == CLEAR_ELR_RECORD); return clear_elr(d, record, err);

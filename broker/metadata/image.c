@@ -31,6 +31,7 @@ void image_copy(struct image *to, const struct image *from)
 		.acls = pmap_ref(&from->acls),
 		.scrams = pmap_ref(&from->scrams),
 		.tokens = pmap_ref(&from->tokens),
+		.tombstones = pmap_ref(&from->tombstones),
 	};
 	atomic_init(&to->ref_count, 1);
 }
@@ -47,6 +48,7 @@ void image_fini(struct image *image)
 	pmap_unref(&image->acls);
 	pmap_unref(&image->scrams);
 	pmap_unref(&image->tokens);
+	pmap_unref(&image->tombstones);
 }
 
 const struct image *image_ref(const struct image *image)

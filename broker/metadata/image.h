@@ -132,9 +132,6 @@ struct image_config {
 	struct str name;
 	const struct config_entry *entries; /* sorted by name, terminated by '\0'; never empty */
 	uint32_t entry_count;
-	/* The offset of the record since which remote.storage.enable is true. -1: it is not; 0:
-	 * that record is in a snapshot that Apache Kafka wrote. */
-	int64_t tiered_offset;
 };
 
 struct image_quota_part {

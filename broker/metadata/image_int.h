@@ -17,6 +17,7 @@ struct image {
 	struct pmap configs;
 	struct pmap quotas;
 	struct pmap acls, scrams, tokens;
+	struct pmap tombstones;
 };
 
 /* The arrays of one partition, shared by the copies of its topic that did not change them. */
@@ -64,7 +65,6 @@ struct controller_item {
 	struct image_controller controller;
 	struct id_key key;
 };
-#define TIERING_CONFIG "remote.storage.enable"
 struct config_item {
 	struct image_config config;
 	struct str key;   /* type, name */

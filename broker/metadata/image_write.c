@@ -3,6 +3,7 @@
 #include "base/arena.h"
 #include "metadata/features.h"
 #include "metadata/image_int.h"
+#include "metadata/tombstone.h"
 #include "wire/codec.h"
 
 struct writer {
@@ -212,8 +213,6 @@ static int write_configs(struct writer *w, const struct image *image)
 			r.resource_name = c->name;
 			r.name = c->entries[i].name;
 			r.value = c->entries[i].value;
-			if (c->tiered_offset > 0 && str_is(r.name, TIERING_CONFIG))
-				r.tiered_offset = c->tiered_offset;
 			rc = WRITE(w, config_record, 0, &r);
 		}
 	}
@@ -316,6 +315,22 @@ static int write_security(struct writer *w, const struct image *image)
 	return rc;
 }
 
+static int write_tombstones(struct writer *w, const struct image *image)
+{
+	const struct image_tombstone *t = NULL;
+	int rc = 0;
+
+	while (rc == 0 && (t = image_tombstone_next(image, t)) != NULL) {
+		struct no_op_record r;
+
+		WIRE_INIT(no_op_record, &r);
+		r.tombstone_topic_id = t->topic_id;
+		r.tombstone_offset = t->offset;
+		rc = WRITE(w, no_op_record, 0, &r);
+	}
+	return rc;
+}
+
 int image_write(const struct image *image, image_write_record write, void *ctx, struct err *err)
 {
 	struct writer w = {
@@ -342,6 +357,8 @@ int image_write(const struct image *image, image_write_record write, void *ctx, 
 		rc = write_producer_ids(&w, image);
 	if (rc == 0)
 		rc = write_security(&w, image);
+	if (rc == 0)
+		rc = write_tombstones(&w, image);
 	arena_fini(&w.arena);
 	return rc;
 }

@@ -393,7 +393,6 @@ int snapshot_read_image(struct env *env, const char *dir, struct snapshot_id id,
 	int rc;
 
 	delta_init(&r.delta, empty);
-	r.delta.is_snapshot = true;
 	arena_init(&r.scratch);
 	rc = snapshot_read(env, path, arena, contents, image_reader_record, &r, err);
 	if (rc == 0 && delta_in_transaction(&r.delta))

@@ -4,15 +4,16 @@
  *	its objects are deleted
  *	DELETE_SEGMENT_FINISHED is committed
  *
- * The partition's leader does that below its log start. A copy is an orphan once its topic has been
- * deleted or its tiering disabled. It stays one for good, so it is safe to delete however stale the
- * image is that shows this. The cleaner, which is the leader of its partition of
+ * The partition's leader does that below its log start. A copy is an orphan once a tombstone shows
+ * that its topic was deleted or its tiering disabled. It stays one for good, so it is safe to
+ * delete however stale the image is. The cleaner, which is the leader of its partition of
  * __remote_log_metadata, deletes the orphans: it does not matter which replicas are running.
  * Either completes what another broker has started. */
 #include "remote/remote_int.h"
 
 #include "base/mem.h"
 #include "base/say.h"
+#include "metadata/tombstone.h"
 
 #include <inttypes.h>
 
@@ -304,13 +305,16 @@ static void epochs_restore(const struct remote_partition *rp, struct partition *
 	free(epochs);
 }
 
-/* NULL unless this broker leads the partition, which need not be tiered any more. */
+/* NULL unless this broker leads the partition, and its tiering is on or has been disabled. */
 static const struct partition *local_leader(const struct remote_partition *rp)
 {
+	const struct shard *shard = rp->remote->shard;
 	const struct partition *p =
-		replica_set_find(rp->remote->shard->replicas, rp->key.topic_id, rp->key.index);
+		replica_set_find(shard->replicas, rp->key.topic_id, rp->key.index);
 
-	return p && p->log && partition_is_leader(p) ? p : NULL;
+	if (!p || !p->log || !partition_is_leader(p))
+		return NULL;
+	return p->tier || image_tombstone_offset(shard->image, rp->key.topic_id) >= 0 ? p : NULL;
 }
 
 /* Nothing tells whether Apache Kafka has uploaded a copy before or after tiering was disabled, so
@@ -318,15 +322,11 @@ static const struct partition *local_leader(const struct remote_partition *rp)
 static int64_t orphan_image_offset(const struct remote_partition *rp)
 {
 	const struct image *image = rp->remote->shard->image;
-	const struct image_topic *topic = image_topic_by_id(image, rp->key.topic_id);
-	const struct image_config *config;
+	int64_t offset = image_tombstone_offset(image, rp->key.topic_id);
 
-	if (!topic) /* an older image says nothing about it */
-		return rp->topic_image_offset <= image_offset(image) ? IMAGE_OFFSET_UNKNOWN : -1;
-	config = image_config(image, CONFIG_RESOURCE_TOPIC, topic->name);
-	if (!config || config->tiered_offset < 0)
-		return image_offset(image);
-	return config->tiered_offset - 1;
+	if (offset < 0)
+		return -1;
+	return image_topic_by_id(image, rp->key.topic_id) ? offset - 1 : IMAGE_OFFSET_UNKNOWN;
 }
 
 /* Returns whether it has changed. */

@@ -1,11 +1,9 @@
 /* The records of __remote_log_metadata: one that describes a segment when its copy starts, and one
  * for each later state.
  *
- * kavka adds a header, which Apache Kafka ignores: the offset of a metadata image. In the first
- * record it is the uploader's, which tells from which period of tiering the copy is. In the others
- * it is any image that had the topic. A topic that is missing from an image at least as new was
- * deleted; without the header, it could also be one that the reader has not heard of yet. The
- * offset follows the id of this topic: in a record from another cluster, it means nothing.
+ * kavka adds a header, which Apache Kafka ignores: the offset of the uploader's metadata image,
+ * which tells whether the copy is older than a tombstone. The offset follows the id of this topic:
+ * in a record from another cluster, it means nothing.
  *
  * A second header marks the deletion of an orphan (see expire.c), which may be above the log start.
  *
@@ -97,8 +95,7 @@ struct slice records_encode(const struct remote_partition *rp,
 		bool is_orphan = state == REMOTE_DELETE_STARTED && copy_is_orphan(rp, segments[i]);
 
 		out_reset(&value);
-		put_be64(image_offset + sizeof(struct uuid),
-			 (uint64_t)(is_start ? segments[i]->image_offset : rp->topic_image_offset));
+		put_be64(image_offset + sizeof(struct uuid), (uint64_t)segments[i]->image_offset);
 		rc = is_start ? encode_start(rp, segments[i], &value)
 			      : encode_update(rp, segments[i], state, &value);
 		if (rc == 0)
@@ -151,16 +148,6 @@ static bool has_orphan_header(const struct record *record)
 	return false;
 }
 
-/* `offset` is that of a record's header. */
-static void note_topic_image(struct remote_partition *rp, int64_t offset)
-{
-	const struct image *image = rp->remote->shard->image;
-
-	if (image_topic_by_id(image, rp->key.topic_id))
-		offset = MIN(offset, image_offset(image));
-	rp->topic_image_offset = MIN(rp->topic_image_offset, offset);
-}
-
 static int epoch_entry_order(const void *a, const void *b)
 {
 	const struct epoch_entry *x = a, *y = b;
@@ -189,7 +176,6 @@ static int apply_start(struct remote *remote, const struct remote_log_segment_me
 	s->end_offset = in->end_offset + 1;
 	s->max_timestamp = in->max_timestamp_ms;
 	s->image_offset = image_offset_of(remote, record);
-	note_topic_image(rp, s->image_offset);
 	s->broker_id = in->broker_id;
 	s->size_bytes = in->segment_size_in_bytes;
 	s->has_txn_index = !in->txn_index_empty;
@@ -224,7 +210,6 @@ static int apply_update(struct remote *remote,
 		rp->catalog.orphan_end_offset = MAX(rp->catalog.orphan_end_offset, s->end_offset);
 	if (state == REMOTE_COPY_FINISHED && in->custom_metadata.data)
 		s->custom_metadata = slice_copy(in->custom_metadata.data, in->custom_metadata.len);
-	note_topic_image(rp, image_offset);
 	rp->has_lost_copies |= state == REMOTE_DELETE_STARTED;
 	rp->expire_at_ms = 0;
 	return 0;

@@ -28,7 +28,6 @@ struct remote_partition *remote_partition_of(struct remote *remote, struct parti
 	rp->remote = remote;
 	rp->key = key;
 	rp->gap_checked_epoch = -1;
-	rp->topic_image_offset = IMAGE_OFFSET_UNKNOWN;
 	rp->topic = xstrndup(topic.data, topic.len);
 	catalog_init(&rp->catalog);
 	map_put(&remote->by_key, &rp->node, &rp->key, sizeof(rp->key));
@@ -61,7 +60,7 @@ struct lineage remote_lineage(const struct partition *p)
 {
 	struct lineage lineage = {
 		.end_offset = log_end_offset(p->log),
-		.first_image_offset = p->tier ? p->tier->tiered_offset : INT64_MAX,
+		.first_image_offset = p->tier ? p->tier->tombstone_offset : INT64_MAX,
 		.last_image_offset = INT64_MAX,
 	};
 

@@ -97,8 +97,7 @@ struct remote_partition {
 	struct partition_key key;
 	char *topic;
 	struct catalog catalog;
-	int64_t topic_image_offset; /* of the oldest image known to have had the topic */
-	bool has_lost_copies;       /* since the log was told where they end */
+	bool has_lost_copies; /* since the log was told where they end */
 
 	struct upload *upload;     /* NULL: none is under way */
 	struct deletion *deletion; /* the same */

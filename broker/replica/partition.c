@@ -128,7 +128,7 @@ void partition_take_configs(struct partition *p, const struct image *image, stru
 	log_config_of(&config, out);
 	p->is_compacted = config.cleanup_compact;
 	p->is_retained = config.cleanup_delete;
-	partition_take_tier_config(p, &config, overrides ? overrides->tiered_offset : -1, out);
+	partition_take_tier_config(p, &config, image, out);
 	p->allows_unclean_election = config.unclean_leader_election_enable;
 	p->min_insync_replicas = config.min_insync_replicas;
 	p->is_leader_throttled = partition_is_throttled(

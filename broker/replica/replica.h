@@ -224,7 +224,7 @@ struct tier_config {
 	enum log_tiering tiering;
 	int64_t retention_ms, retention_bytes; /* of local and remote records together */
 	int64_t copy_lag_ms, copy_lag_bytes;
-	int64_t tiered_offset; /* as in struct image_config */
+	int64_t tombstone_offset; /* see metadata/tombstone.h */
 };
 
 struct partition {

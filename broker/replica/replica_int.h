@@ -124,7 +124,7 @@ bool partition_report(const struct partition *p, struct replica_report *out);
 /* tiering.c */
 /* Sets p->tier, and gives a tiered log its local retention. */
 void partition_take_tier_config(struct partition *p, const struct topic_config *config,
-				int64_t tiered_offset, struct log_config *out);
+				const struct image *image, struct log_config *out);
 void partition_tier_options(const struct partition *p, struct log_options *options);
 /* Tells its logs of p->tier. */
 void partition_apply_tiering(struct partition *p);

@@ -1,6 +1,7 @@
 /* What tiered storage (broker/remote) needs of a partition. */
 #include "base/mem.h"
 #include "log/tier.h"
+#include "metadata/tombstone.h"
 #include "replica/fetcher.h"
 #include "replica/withdrawal.h"
 
@@ -8,14 +9,15 @@
 #define SAME_AS_RETENTION (-2)
 
 void partition_take_tier_config(struct partition *p, const struct topic_config *config,
-				int64_t tiered_offset, struct log_config *out)
+				const struct image *image, struct log_config *out)
 {
+	int64_t tombstone_offset = image ? image_tombstone_offset(image, p->key.topic_id) : -1;
 	bool has_store = config_bool(p->set->config, CONFIG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE);
 
 	p->refuses_remote = config->remote_storage_enable && !has_store;
 	p->was_tiered = config->remote_log_delete_on_disable && has_store;
 	/* Tiering was switched off and on between two images: the copies are gone. */
-	if (p->log && p->tier && p->tier->tiered_offset != tiered_offset)
+	if (p->log && p->tier && p->tier->tombstone_offset != tombstone_offset)
 		log_set_copied_end_offset(p->log, 0);
 	free(p->tier);
 	p->tier = NULL;
@@ -27,7 +29,7 @@ void partition_take_tier_config(struct partition *p, const struct topic_config *
 		.tiering = LOG_TIERING_READ_ONLY,
 		.retention_ms = config->cleanup_delete ? config->retention_ms : -1,
 		.retention_bytes = config->cleanup_delete ? config->retention_bytes : -1,
-		.tiered_offset = tiered_offset,
+		.tombstone_offset = tombstone_offset,
 	};
 	/* Compaction can come from a new broker default, which must not give up remote records. */
 	if (config->remote_log_copy_disable || config->cleanup_compact)

@@ -323,6 +323,30 @@ has_no_objects()
 	BROKER=$other got "other$T" | cmp - <(seq 5)
 }
 
+@test "tiered storage: a controller that is restored from an old backup deletes no object" {
+	metadata=$BATS_FILE_TMPDIR/broker/data/__cluster_metadata-0
+	T=old$T create remote.storage.enable=false local.retention.ms=-2
+	T=first$T create
+	T=first$T put_remote 1 1
+	"$support_dir/broker" stop "$BATS_FILE_TMPDIR/broker"
+	cp -a "$metadata" backup
+	"$support_dir/broker" restart "$BATS_FILE_TMPDIR/broker"
+	T=old$T alter remote.storage.enable=true,local.retention.ms=1
+	T=old$T put_remote 1 5
+	create
+	put_remote 1 5
+	objects=("$STORE"/{old,}"$T"-*/0/*)
+	"$support_dir/broker" stop "$BATS_FILE_TMPDIR/broker"
+	rm -r "$metadata" && mv backup "$metadata"
+	"$support_dir/broker" restart "$BATS_FILE_TMPDIR/broker"
+	# The metadata log passes the offsets of the uploads.
+	k topics --create --topic "filler$T" --partitions 200
+	k topics --delete --topic "filler$T"
+	k topics --delete --topic "first$T"
+	T=first$T wait_for 60 has_no_objects
+	ls "${objects[@]}"
+}
+
 @test "tiered storage: the store's credentials are neither described nor logged" {
 	create
 	put_remote 1 1

@@ -2,6 +2,7 @@
 #include "metadata/delta.h"
 #include "metadata/image_write.h"
 #include "metadata/snapshot.h"
+#include "metadata/tombstone.h"
 
 #include "base/mem.h"
 #include "base/rng.h"
@@ -239,6 +240,11 @@ static void assert_same(const struct image *a, const struct image *b)
 	out_fini(&y);
 }
 
+static int64_t tombstone_offset(const struct image *image, const char *topic)
+{
+	return image_tombstone_offset(image, image_topic_by_name(image, str_of(topic))->id);
+}
+
 static void test_snapshot_round_trip(void **state)
 {
 	struct image_delta d;
@@ -267,12 +273,16 @@ static void test_snapshot_round_trip(void **state)
 	header.voters = &voters;
 	fill(fresh(&d));
 	set_config(&d, 2, "orders", "remote.storage.enable", "true");
+	set_config(&d, 2, "orders", "remote.storage.enable", "false");
+	delta_set_tombstone(&d, id_of(98), 4000);
+	delta_set_tombstone(&d, id_of(99), 4710 - (1 << 25));
 	image = delta_publish(&d, 4710, 3, 99);
 	assert_int_equal(snapshot_write_image(&env, dir, id, &header, image, &err), 0);
 	assert_int_equal(snapshot_read_image(&env, dir, id, &arena, &contents, &again, &err), 0);
 	assert_same(image, again);
-	assert_int_equal(
-		image_config(again, CONFIG_RESOURCE_TOPIC, STR_LIT("orders"))->tiered_offset, 7);
+	assert_int_equal(tombstone_offset(again, "orders"), 7);
+	assert_int_equal(image_tombstone_offset(again, id_of(98)), 4000);
+	assert_int_equal(image_tombstone_offset(again, id_of(99)), -1);
 	assert_int_equal(image_offset(again), 4710);
 	assert_int_equal(image_epoch(again), 3);
 	assert_int_equal(contents.kraft_version, 1);
@@ -319,22 +329,25 @@ static int64_t set_tiering(struct image_delta *d, const char *value, int64_t off
 					.value = str_of(value)};
 
 	assert_int_equal(delta_replay(d, CONFIG_RECORD, &r, offset, NULL), 0);
-	return image_config(delta_image(d), CONFIG_RESOURCE_TOPIC, r.resource_name)->tiered_offset;
+	return tombstone_offset(delta_image(d), "orders");
 }
 
 /* Remote segments from before that offset are deleted. */
-static void test_only_enabling_moves_the_tiered_offset(void **state UNUSED)
+static void test_disabling_and_deleting_leave_a_tombstone(void **state UNUSED)
 {
 	struct image_delta d;
+	struct remove_topic_record removal = {0};
 
 	fill(fresh(&d));
-	assert_int_equal(set_tiering(&d, " True", 10), 10);
-	assert_int_equal(set_tiering(&d, "true", 11), 10);
-	assert_int_equal(set_tiering(&d, "false", 12), -1);
-	assert_int_equal(set_tiering(&d, "true", 13), 13);
-	assert_int_equal(set_tiering(&d, NULL, 14), -1);
-	d.is_snapshot = true; /* as Apache Kafka writes it */
-	assert_int_equal(set_tiering(&d, "true", 15), 0);
+	assert_int_equal(set_tiering(&d, "false", 9), -1);
+	assert_int_equal(set_tiering(&d, " True", 10), -1);
+	assert_int_equal(set_tiering(&d, "true", 11), -1);
+	assert_int_equal(set_tiering(&d, "false", 12), 12);
+	assert_int_equal(set_tiering(&d, "true", 13), 12);
+	assert_int_equal(set_tiering(&d, NULL, 14), 14);
+	removal.topic_id = image_topic_by_name(delta_image(&d), STR_LIT("orders"))->id;
+	assert_int_equal(delta_replay(&d, REMOVE_TOPIC_RECORD, &removal, 15, NULL), 0);
+	assert_int_equal(image_tombstone_offset(delta_image(&d), removal.topic_id), 15);
 	delta_fini(&d);
 }
 
@@ -825,7 +838,7 @@ int main(void)
 		cmocka_unit_test(test_lookups),
 		cmocka_unit_test(test_snapshot_names),
 		cmocka_unit_test(test_snapshot_round_trip),
-		cmocka_unit_test(test_only_enabling_moves_the_tiered_offset),
+		cmocka_unit_test(test_disabling_and_deleting_leave_a_tombstone),
 		cmocka_unit_test(test_changes_leave_old_images_alone),
 		cmocka_unit_test(test_diff),
 		cmocka_unit_test(test_diff_of_configs),
