@@ -179,15 +179,15 @@ clients_lane()
 # kavka compared and combined with Apache Kafka's broker and tools.
 apache_lane()
 {
-	local apache_tools apache_broker directories=()
+	local apache_tools apache_broker directories=() releases=()
 	# Some tests start a JVM broker several times.
 	local -x TEST_TIMEOUT_S=600
 
 	# Files where the broker determines the output; Java's clients are in the interop suite.
-	apache_tools=(tests/cli/{api-versions,cluster,delete-records,elect,log-dirs,offsets}.bats)
+	apache_tools=(tests/cli/{api-versions,delete-records,offsets}.bats)
 	if is_full; then
-		apache_tools+=(tests/cli/{configs,features,golden,groups,quorum,quotas}.bats
-			tests/cli/{reassign,topics,transactions}.bats)
+		apache_tools+=(tests/cli/{cluster,configs,elect,features,golden,groups}.bats
+			tests/cli/{log-dirs,quorum,quotas,reassign,topics,transactions}.bats)
 		# Files that start a broker of either kind, except those about terminals, files on
 		# disk and kavka's own messages.
 		mapfile -t apache_broker < <(
@@ -198,7 +198,7 @@ apache_lane()
 		)
 	else
 		apache_broker=(tests/cli/{consumer,groups,producer,topics}.bats)
-		directories=(kavka-first groups)
+		directories=(kavka-first groups) releases=(2.1)
 	fi
 	isolated "answers, kavka and Apache" 400 tests/interop/answers/run
 	is_full || mixed_clusters
@@ -210,7 +210,7 @@ apache_lane()
 		env KAVKA_TOOLS=apache "${java_cli_tests[@]}" "${apache_tools[@]}"
 	is_full || apache_suite --short
 	! is_full || isolated "slow networks, Apache" 300 tests/interop/network/run apache
-	isolated "older clusters" 600 tests/interop/older/run
+	isolated "older clusters" 600 tests/interop/older/run "${releases[@]}"
 	isolated "configs, kavka and Apache" 300 tests/interop/configs/run
 	! is_full || isolated "Connect transforms against Java" 100 \
 		tests/interop/connect/transforms/run
