@@ -196,6 +196,15 @@ static bool uploader_may_run(const struct remote_partition *rp, const struct rem
 	       s->image_offset != IMAGE_OFFSET_UNKNOWN && uploader->epoch <= s->image_offset;
 }
 
+static bool topic_is_tiered(const struct remote_partition *rp)
+{
+	const struct image *image = rp->remote->shard->image;
+	const struct image_topic *topic = image_topic_by_id(image, rp->key.topic_id);
+
+	return topic &&
+	       image_config_is_tiered(image_config(image, CONFIG_RESOURCE_TOPIC, topic->name));
+}
+
 static bool segment_is_obsolete(const struct remote_partition *rp, const struct partition *leader,
 				const struct remote_segment *s)
 {
@@ -207,6 +216,10 @@ static bool segment_is_obsolete(const struct remote_partition *rp, const struct 
 		return false;
 	if (copy_is_orphan(rp, s))
 		return rp->expired_view.is_cleaner;
+	/* This needs no tombstone, which a snapshot of Apache Kafka would not have. */
+	if (s->state == REMOTE_DELETE_STARTED && rp->expired_view.is_cleaner &&
+	    !topic_is_tiered(rp))
+		return true;
 	return leader && leader_may_delete(rp, leader, s);
 }
 

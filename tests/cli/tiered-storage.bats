@@ -347,6 +347,26 @@ has_no_objects()
 	ls "${objects[@]}"
 }
 
+@test "tiered storage: a deletion that has started is completed without a tombstone" {
+	metadata=$BATS_FILE_TMPDIR/broker/data/__cluster_metadata-0
+	create
+	put_remote 1 1
+	"$support_dir/broker" stop "$BATS_FILE_TMPDIR/broker"
+	cp -a "$metadata" backup
+	"$support_dir/broker" restart "$BATS_FILE_TMPDIR/broker"
+	T=late$T
+	create
+	put_remote 1 1
+	mv "$STORE" away && touch "$STORE"
+	k topics --delete --topic "$T"
+	wait_for 60 grep -q "$T-0: cannot delete a remote segment" "$BATS_FILE_TMPDIR/broker/log"
+	"$support_dir/broker" stop "$BATS_FILE_TMPDIR/broker"
+	rm "$STORE" && mv away "$STORE"
+	rm -r "$metadata" && mv backup "$metadata"
+	"$support_dir/broker" restart "$BATS_FILE_TMPDIR/broker"
+	wait_for 60 has_no_objects
+}
+
 @test "tiered storage: the store's credentials are neither described nor logged" {
 	create
 	put_remote 1 1
