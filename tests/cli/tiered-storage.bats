@@ -349,12 +349,11 @@ has_no_objects()
 
 @test "tiered storage: a deletion that has started is completed without a tombstone" {
 	metadata=$BATS_FILE_TMPDIR/broker/data/__cluster_metadata-0
-	create
-	put_remote 1 1
+	T=early$T create
+	T=early$T put_remote 1 1
 	"$support_dir/broker" stop "$BATS_FILE_TMPDIR/broker"
 	cp -a "$metadata" backup
 	"$support_dir/broker" restart "$BATS_FILE_TMPDIR/broker"
-	T=late$T
 	create
 	put_remote 1 1
 	mv "$STORE" away && touch "$STORE"
