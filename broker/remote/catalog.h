@@ -5,7 +5,7 @@
  * epoch, so a replica uses a segment as far as the epochs of both match.
  *
  * Disabling tiering gives up all copies, and enabling it again brings none back. So a replica
- * ignores the segments from before its metadata image's last enabling.
+ * ignores the segments that are older than the topic's tombstone in its metadata image.
  *
  * No I/O. Source: RemoteLogMetadataCache.java, RemoteLogManager.java. */
 #ifndef KAVKA_BROKER_REMOTE_CATALOG_H
