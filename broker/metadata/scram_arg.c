@@ -169,7 +169,7 @@ int scram_arg_parse(struct env *env, struct arena *arena, const char *text,
 	const char *equals = strchr(text, '=');
 	struct scram_parts parts = {0};
 	struct slice salted = SLICE_NULL;
-	const EVP_MD *md;
+	const EVP_MD *md = NULL;
 	int rc;
 
 	WIRE_INIT(user_scram_credential_record, out);

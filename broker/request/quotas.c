@@ -96,7 +96,7 @@ bool quota_find(const struct image *image, struct str user, struct str client_id
 	for (const struct image_quota *q = image_quota_next(image, NULL); q;
 	     q = image_quota_next(image, q)) {
 		const double *value = quota_value(q, quota_keys[kind]);
-		bool by_user, by_client;
+		bool by_user = false, by_client = false;
 		int rank = value ? quota_rank(q, user, client_id, &by_user, &by_client) : 0;
 
 		if (rank <= best)

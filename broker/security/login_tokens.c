@@ -58,9 +58,9 @@ static int token_fetch(struct login_token *t, char **text, int64_t *expires_ms, 
 static int64_t token_run(struct refresh *refresh)
 {
 	struct login_token *t = CONTAINER_OF(refresh, struct login_token, refresh);
-	int64_t expires_ms, wait_ms = t->backoff_ms;
+	int64_t expires_ms = 0, wait_ms = t->backoff_ms;
 	struct err err = {0};
-	char *text, *old;
+	char *text = NULL, *old;
 
 	if (token_fetch(t, &text, &expires_ms, &err) < 0) {
 		say_warn("listener %s: this node cannot authenticate: %s", t->listener,

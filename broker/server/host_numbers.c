@@ -89,8 +89,7 @@ static void host_numbers_put(struct host_numbers *h, struct host_address address
 
 void host_numbers_add(struct host_numbers *h, struct str host, int64_t number)
 {
-	struct sockaddr_in in = {.sin_family = AF_INET};
-	struct sockaddr_in6 in6 = {.sin6_family = AF_INET6};
+	struct host_address address = {.bytes = {[10] = 0xff, [11] = 0xff}};
 	char *text;
 
 	if (host.len == 0) {
@@ -99,10 +98,9 @@ void host_numbers_add(struct host_numbers *h, struct str host, int64_t number)
 		return;
 	}
 	text = xstrndup(host.data, host.len);
-	if (inet_pton(AF_INET, text, &in.sin_addr) == 1) {
-		host_numbers_put(h, host_address_of((struct sockaddr *)&in), number);
-	} else if (inet_pton(AF_INET6, text, &in6.sin6_addr) == 1) {
-		host_numbers_put(h, host_address_of((struct sockaddr *)&in6), number);
+	if (inet_pton(AF_INET, text, address.bytes + 12) == 1 ||
+	    inet_pton(AF_INET6, text, address.bytes) == 1) {
+		host_numbers_put(h, address, number);
 	} else {
 		h->names = grow_array(h->names, h->name_count, &h->name_cap, sizeof(*h->names));
 		h->names[h->name_count++] = (struct host_name){text, number};

@@ -331,7 +331,7 @@ static int json_fields(struct json_scan *s, struct json_value fields[FIELD_COUNT
 	for (size_t i = 0; i < FIELD_COUNT; i++)
 		fields[i] = JSON_VALUE_ABSENT;
 	while (rc == 0 && json_member(s, &name, &rc, err)) {
-		enum field field;
+		enum field field = FIELD_PASSED;
 		struct json_value v;
 
 		rc = json_value(s, &v, err);

@@ -125,7 +125,7 @@ static int read_value(struct reader *r, const struct wire_field *f, bool can_be_
 		[WIRE_INT32] = 4,  [WIRE_UINT32] = 4, [WIRE_INT64] = 8, [WIRE_FLOAT64] = 8,
 		[WIRE_UUID] = 16,
 	};
-	const uint8_t *data;
+	const uint8_t *data = NULL;
 	uint64_t bits;
 	size_t len = 0;
 	int rc;

@@ -169,9 +169,9 @@ static int add_record(struct batch_builder *bb, const json_t *json, struct arena
 		"topic", "partition",   "offset", "timestamp",     "timestampType",
 		"key",   "keyEncoding", "value",  "valueEncoding", "headers"};
 	const json_t *timestamp = json_object_get(json, "timestamp");
-	struct record_header *headers;
+	struct record_header *headers = NULL;
 	struct slice key, value;
-	size_t header_count;
+	size_t header_count = 0;
 	const char *name;
 	json_t *member;
 	int rc;
