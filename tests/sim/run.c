@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -77,8 +78,10 @@ static bool run_child(uint64_t seed, uint64_t *trace)
 		exit(2);
 	}
 	if (child == 0) {
-		bool ok = run_seed(seed, trace);
+		bool ok;
 
+		prctl(PR_SET_PDEATHSIG, SIGKILL); /* a deliberate fault may loop forever */
+		ok = run_seed(seed, trace);
 		fflush(stdout);
 		(void)!write(ends[1], trace, sizeof(*trace));
 		_exit(ok ? 0 : 1);
