@@ -304,5 +304,5 @@ sanitized()
 bare_debian()
 {
 	suite "start and check in Debian $1" 3600 tests/support/bare-debian "$1" \
-		"export CFLAGS='$(pick '-Werror -fno-lto' -Werror)'; $2"
+		"export CFLAGS=-Werror; $2"
 }
