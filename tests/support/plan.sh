@@ -300,7 +300,7 @@ sanitized()
 }
 
 # bare_debian RELEASE COMMAND: a suite. It downloads packages, so it has the machine's network,
-# which no other suite uses. Warnings are errors there, in the release build too.
+# which no other suite uses. Warnings are errors there, unless COMMAND sets CFLAGS.
 bare_debian()
 {
 	suite "start and check in Debian $1" 3600 tests/support/bare-debian "$1" \
