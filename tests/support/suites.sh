@@ -102,7 +102,8 @@ run_logged()
 	log=$suites_logs/${name// /-}.log
 	shift 2
 	printf '==> %s ...\n' "$name"
-	{ time run_watched "$limit_s" "$log" "$@"; } 2>"$log.time"
+	# In a subshell, or the CPU time would include that of a lane that ends meanwhile.
+	(time run_watched "$limit_s" "$log" "$@") 2>"$log.time"
 	rc=$?
 	read -r wall_s user_s system_s < <(tail -n 1 "$log.time")
 	rm "$log.time"
