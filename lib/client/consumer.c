@@ -826,6 +826,24 @@ int consumer_pause(struct consumer *k, struct str topic, int32_t partition, bool
 	return 0;
 }
 
+static int part_check_storage(const struct kpart *part, int32_t node_id, struct err *err)
+{
+	if (!part->has_storage_error || part->is_paused || part->fetch_offset >= part->end_offset)
+		return 0;
+	return err_set(err, E_UNREACHABLE,
+		       "%.*s-%d: broker %d cannot read offset %lld from its disk or object store "
+		       "(see its log)",
+		       STR(part->topic), part->index, node_id, (long long)part->fetch_offset);
+}
+
+int consumer_check_storage(struct consumer *k, struct str topic, int32_t partition, struct err *err)
+{
+	struct kpart *part = consumer_part(k, topic, partition);
+	int32_t node_id = part ? node_of_part(k, part, client_now(k->client)) : -1;
+
+	return node_id < 0 ? 0 : part_check_storage(part, node_id, err);
+}
+
 int consumer_check_reachable(struct consumer *k, struct err *err)
 {
 	struct client *c = k->client;
@@ -846,17 +864,8 @@ int consumer_check_reachable(struct consumer *k, struct err *err)
 		if (node_id < 0 && part->index < part->metadata->partition_count)
 			return err_set(err, E_UNREACHABLE, "%.*s-%d has no leader",
 				       STR(part->topic), part->index);
-		if (part->has_storage_error && !part->is_paused &&
-		    part->fetch_offset < part->end_offset) {
-			err_set(err, E_UNREACHABLE,
-				"%.*s-%d: broker %d cannot read offset %lld from its disk or "
-				"object store (see its log)",
-				STR(part->topic), part->index, node_id,
-				(long long)part->fetch_offset);
-			if (err)
-				err->kafka_error = KERR_KAFKA_STORAGE_ERROR;
+		if (part_check_storage(part, node_id, err) < 0)
 			return E_UNREACHABLE;
-		}
 		needs_coordinator |= !k->options.is_share && part->position == OFFSET_NONE;
 	}
 	if (needs_coordinator && !str_is_null(k->member.group))

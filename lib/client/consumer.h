@@ -211,9 +211,12 @@ MUST_USE int consumer_pause(struct consumer *k, struct str topic, int32_t partit
 
 /* Whether a lack of records means that there are none: 0, or E_UNREACHABLE if no broker is
  * connected, an assigned partition has no leader or one that cannot be reached, or the same holds
- * for the group's coordinator while an assignment or a committed offset is awaited. Also, with
- * `kafka_error` set, if a partition's last fetch failed with KAFKA_STORAGE_ERROR. */
+ * for the group's coordinator while an assignment or a committed offset is awaited. Also if a
+ * partition fails consumer_check_storage(). */
 MUST_USE int consumer_check_reachable(struct consumer *k, struct err *err);
+/* E_UNREACHABLE if the partition's last fetch failed with KAFKA_STORAGE_ERROR. */
+MUST_USE int consumer_check_storage(struct consumer *k, struct str topic, int32_t partition,
+				    struct err *err);
 /* Whether no rebalance is under way, and each partition that is not paused has been handed out up
  * to the end that its broker last reported. Always true in a share group, where nobody knows. */
 bool consumer_is_caught_up(const struct consumer *k);

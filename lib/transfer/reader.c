@@ -300,11 +300,17 @@ static int reader_idle(struct reader *r, struct reading *out, struct err *err)
 	if (!waiting || r->waited_ms < client_config_int(client_config_of(r->client),
 							 CC_DEFAULT_API_TIMEOUT_MS))
 		return 0;
+	for (struct span *s = r->spans; s < r->spans + r->count; s++) {
+		if (!span_has_ended(s) &&
+		    consumer_check_storage(r->consumer, s->topic, s->partition, err) < 0) {
+			r->failed = s;
+			return err->code;
+		}
+	}
 	rc = consumer_check_reachable(r->consumer, err);
-	if (rc == 0 || err->kafka_error == KERR_KAFKA_STORAGE_ERROR)
-		r->failed = waiting;
 	if (rc < 0)
 		return rc;
+	r->failed = waiting;
 	return err_set(err, E_TIMEOUT,
 		       "%.*s-%d: offsets %" PRId64 " to %" PRId64
 		       " are still not readable (is a transaction open? see kavka transactions)",

@@ -172,6 +172,16 @@ has_no_objects()
 	[[ $output == *CORRUPT_MESSAGE* || $output == *[Cc]orrupt* ]]
 }
 
+@test "tiered storage: a backup skips only the partition whose object is missing" {
+	create
+	put_remote 1 5
+	rm "$(objects .log)"
+	k topics --create --topic "intact$T" --partitions 1
+	seq 3 | put "intact$T"
+	run ! k backup b --topic "intact$T|$T" --command-property default.api.timeout.ms=3000
+	[[ $output == *" $T-0: broker 1 cannot read offset 0 "*"Backed up 3 new records"* ]]
+}
+
 @test "tiered storage: a batch whose base offset is damaged is not skipped" {
 	create local.retention.ms=-2
 	for record in a b c; do
