@@ -1,4 +1,5 @@
-/* An image as the records that make it again, in the order of Kafka's snapshots. */
+/* An image as the records that make it again, in the order of Kafka's snapshots, and then
+ * its tombstones. */
 #ifndef KAVKA_BROKER_METADATA_IMAGE_WRITE_H
 #define KAVKA_BROKER_METADATA_IMAGE_WRITE_H
 

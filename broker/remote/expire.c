@@ -8,7 +8,10 @@
  * that its topic was deleted or its tiering disabled. It stays one for good, so it is safe to
  * delete however stale the image is. The cleaner, which is the leader of its partition of
  * __remote_log_metadata, deletes the orphans: it does not matter which replicas are running.
- * Either completes what another broker has started. */
+ * Either completes what another broker has started.
+ *
+ * That leader may be an Apache Kafka broker, which cleans nothing. So a broker also deletes the
+ * orphans that it has uploaded itself, once the cleaner has had a task interval for them. */
 #include "remote/remote_int.h"
 
 #include "base/mem.h"
@@ -205,6 +208,18 @@ static bool topic_is_tiered(const struct remote_partition *rp)
 	       image_config_is_tiered(image_config(image, CONFIG_RESOURCE_TOPIC, topic->name));
 }
 
+static int64_t task_interval_ms(const struct remote *remote)
+{
+	return MIN(config_i64(remote->shard->config, CONFIG_REMOTE_LOG_MANAGER_TASK_INTERVAL_MS),
+		   (int64_t)INT32_MAX);
+}
+
+static bool orphan_is_overdue(const struct remote_partition *rp, const struct remote_segment *s)
+{
+	return s->broker_id == rp->remote->shard->broker->node_id &&
+	       remote_now_ms(rp->remote) - rp->orphaned_at_ms >= task_interval_ms(rp->remote);
+}
+
 static bool segment_is_obsolete(const struct remote_partition *rp, const struct partition *leader,
 				const struct remote_segment *s)
 {
@@ -215,7 +230,7 @@ static bool segment_is_obsolete(const struct remote_partition *rp, const struct 
 	if (s->state == REMOTE_COPY_STARTED && uploader_may_run(rp, s))
 		return false;
 	if (copy_is_orphan(rp, s))
-		return rp->expired_view.is_cleaner;
+		return rp->expired_view.is_cleaner || orphan_is_overdue(rp, s);
 	/* This needs no tombstone, which a snapshot of Apache Kafka would not have. */
 	if (s->state == REMOTE_DELETE_STARTED && rp->expired_view.is_cleaner &&
 	    !topic_is_tiered(rp))
@@ -352,6 +367,8 @@ static bool view_update(struct remote_partition *rp)
 	view->start_offset = leader ? log_start_offset(leader->log) : -1;
 	view->orphan_image_offset = orphan_image_offset(rp);
 	view->is_cleaner = metadata_topic_is_led_here(rp->remote, rp->key);
+	if (view->orphan_image_offset != old.orphan_image_offset)
+		rp->orphaned_at_ms = remote_now_ms(rp->remote);
 	return view->start_offset != old.start_offset ||
 	       view->orphan_image_offset != old.orphan_image_offset ||
 	       view->is_cleaner != old.is_cleaner;
@@ -359,13 +376,11 @@ static bool view_update(struct remote_partition *rp)
 
 void expire_step(struct remote_partition *rp, struct partition *p)
 {
-	const struct config *config = rp->remote->shard->config;
-	int64_t interval_ms = config_i64(config, CONFIG_REMOTE_LOG_MANAGER_TASK_INTERVAL_MS);
 	int64_t now_ms = remote_now_ms(rp->remote);
 
 	if (!view_update(rp) && now_ms < rp->expire_at_ms)
 		return;
-	rp->expire_at_ms = now_ms + MIN(interval_ms, (int64_t)INT32_MAX);
+	rp->expire_at_ms = now_ms + task_interval_ms(rp->remote);
 	if (p)
 		epochs_restore(rp, p);
 	if (p && partition_is_leader(p))
