@@ -305,6 +305,9 @@ static void test_threads_share_a_store(void **state)
 	struct worker workers[THREAD_COUNT] = {0};
 	void *failed;
 
+	/* MinIO loses that race now and then, and answers AccessDenied. */
+	if (getenv("OBJECT_TEST_URL"))
+		assert_succeeds(f, put_text(f, "a/b/keeps-the-directory", "x"));
 	for (int i = 0; i < THREAD_COUNT; i++) {
 		workers[i].store = f->store;
 		snprintf(workers[i].key, sizeof(workers[i].key), "a/b/%d", i);
