@@ -1,7 +1,6 @@
 #include "sim/agreed.h"
 
 #include "base/mem.h"
-#include "control_plane/control_int.h"
 
 const struct agreed_batch *agreed_note(struct agreed *a, const struct batch *b)
 {
@@ -33,9 +32,4 @@ const struct agreed_batch *agreed_note(struct agreed *a, const struct batch *b)
 int64_t agreed_end(const struct agreed *a)
 {
 	return a->count ? a->items[a->count - 1].next_offset : 0;
-}
-
-struct raft *agreed_raft(const struct control *c)
-{
-	return c->raft;
 }

@@ -26,9 +26,4 @@ struct agreed {
 const struct agreed_batch *agreed_note(struct agreed *a, const struct batch *b);
 int64_t agreed_end(const struct agreed *a);
 
-/* The quorum of a node: it is not for others, but what it calls committed must be looked at. */
-struct control;
-struct raft;
-struct raft *agreed_raft(const struct control *c);
-
 #endif

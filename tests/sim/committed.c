@@ -7,6 +7,7 @@
  * is lost, so only who leads in the newest epoch is believed, and only below the floor. */
 #include "sim/agreed.h"
 #include "sim/clients.h"
+#include "sim/control_view.h"
 
 #include "log/log.h"
 #include "raft/raft.h"
@@ -154,7 +155,7 @@ void committed_look(struct life *l, const struct partition *p)
 void committed_step(struct life *l)
 {
 	struct committed *c = l->node->sim->committed;
-	struct raft *raft = l->control ? agreed_raft(l->control) : NULL;
+	struct raft *raft = l->control ? control_view_raft(l->control) : NULL;
 	int64_t *at = reading_of(&c->reading, l);
 
 	if (!raft)

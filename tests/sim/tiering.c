@@ -11,6 +11,7 @@
  * their leader misses, and unclean elections of their own and of the metadata topic.
  *
  * No object may outlive its upload's failure or its topic. */
+#include "sim/control_view.h"
 #include "sim/transfers.h"
 
 #include "remote/partitioner.h"
@@ -516,11 +517,25 @@ static void let_pass(struct sim *s, int64_t duration_ms)
 		;
 }
 
+static bool is_forwarding(const struct sim *s)
+{
+	for (unsigned i = 0; i < s->nodes; i++) {
+		const struct life *l = s->node[i].life;
+
+		if (l && l->control && control_view_is_forwarding(l->control))
+			return true;
+	}
+	return false;
+}
+
 static void set_config(struct tiering *t, const char *name, const char *value)
 {
 	for (begin(t); !has_config(t, name, value); wait_for(t, "a new config"))
 		ALTER(t, name, value);
-	let_pass(t->client.sim, 500); /* for the repeated requests */
+	/* A repeated request must not undo the next change. A broker retries it for a minute. */
+	let_pass(t->client.sim, 500);
+	while (is_forwarding(t->client.sim))
+		wait_for(t, "the repeated requests");
 }
 
 /* A replica is down while tiering is switched off and on. No old copy may remain, and as leader it
