@@ -232,6 +232,7 @@ void life_dir_failed(struct life *l, unsigned dir, const char *why);
 /* store.c */
 struct remote_store *sim_store_new(struct sim *s);
 int64_t sim_store_bytes(struct remote_store *store); /* of all segments */
+bool sim_store_has_older(struct remote_store *store, int64_t uploaded_us);
 
 /* clients.c and the others: on the last node */
 void clients_start(struct sim *s);

@@ -9,6 +9,7 @@
 struct stored {
 	struct map_node node;
 	struct uuid id;
+	int64_t uploaded_us;
 	struct slice log, indexes[TIERED_INDEX_COUNT];
 };
 
@@ -86,6 +87,7 @@ static int store_upload(struct remote_store *base, struct env *env,
 		return rc;
 	}
 	segment->id = upload->segment.id;
+	segment->uploaded_us = sim_now_us(store->sim);
 	store_drop(store, store_find(store, segment->id));
 	map_put(&store->segments, &segment->node, &segment->id, sizeof(segment->id));
 	store->bytes += (int64_t)segment->log.len;
@@ -202,4 +204,14 @@ struct remote_store *sim_store_new(struct sim *s)
 int64_t sim_store_bytes(struct remote_store *store)
 {
 	return store_of(store)->bytes;
+}
+
+bool sim_store_has_older(struct remote_store *store, int64_t uploaded_us)
+{
+	const struct stored *segment;
+
+	MAP_FOREACH (&store_of(store)->segments, segment, struct stored, node)
+		if (segment->uploaded_us < uploaded_us)
+			return true;
+	return false;
 }

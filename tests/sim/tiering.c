@@ -545,17 +545,18 @@ static void check_missed_switch(struct tiering *t)
 	struct sim *s = t->client.sim;
 	const struct node_list replicas = tiering_topic(t)->partitions->replicas;
 	struct sim_node *n = &s->node[replicas.ids[replicas.count - 1] - 1];
-	int64_t kept_offset = t->acked_end, start_offset;
+	int64_t kept_offset = t->acked_end, start_offset, disabled_us;
 	struct remote_status status;
 
 	set_config(t, "remote.log.delete.on.disable", "true");
 	stop(t, n);
+	disabled_us = sim_now_us(s);
 	set_config(t, "remote.storage.enable", "false");
 	set_config(t, "remote.storage.enable", "true");
 	sim_node_start(n);
 	elect(t, (int32_t)n->index + 1);
 	write_until(t, t->acked_end + ROUND_RECORDS);
-	for (begin(t); sim_store_bytes(s->store) > (int64_t)700 * (ROUND_RECORDS / 5);)
+	for (begin(t); sim_store_has_older(s->store, disabled_us);)
 		wait_for(t, "the deletion of the old copies");
 	await_uploads(t, &status);
 	let_pass(s, 1000); /* the log start follows at the leader's next step */
