@@ -273,7 +273,6 @@ sanitized()
 	if [ "$1" = tsan ]; then
 		unit=(--exclude-regex '^sim')
 		files+=(tests/cli/connect-*.bats) # tasks and REST requests are threads
-		TSAN_OPTIONS+=:suppressions=$support_dir/tsan-suppressions
 	elif is_full; then
 		# Lessons run commands that have tests of their own.
 		mapfile -t files < <(find tests/cli -name '*.bats' ! -name lesson.bats)
