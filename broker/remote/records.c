@@ -6,18 +6,20 @@
  * in a record from another cluster, it means nothing.
  *
  * A second header marks the deletion of an orphan (see expire.c), which may be above the log start.
+ * It has the offset of the tombstone, in the same format.
  *
  * Source: RemoteLogMetadataSerde.java. */
 #include "remote/remote_int.h"
 
 #include "base/mem.h"
+#include "metadata/tombstone.h"
 #include "wire/batch.h"
 #include "wire/record_frame.h"
 #include "wire/topic_name.h"
 
 #define IMAGE_OFFSET_HEADER "kavka.metadata.offset"
-#define IMAGE_OFFSET_HEADER_BYTES (sizeof(struct uuid) + 8)
 #define ORPHAN_HEADER "kavka.orphan"
+#define HEADER_BYTES (sizeof(struct uuid) + 8)
 #define VALUE_BYTES_MAX ((size_t)16 << 20)
 
 /* ---- Writing --------------------------------------------------------------------------------- */
@@ -73,29 +75,36 @@ static int encode_update(const struct remote_partition *rp, const struct remote_
 				      out, NULL);
 }
 
+static void header_put(uint8_t value[HEADER_BYTES], const struct remote *remote, int64_t offset)
+{
+	memcpy(value, &remote->topic.id, sizeof(struct uuid));
+	put_be64(value + sizeof(struct uuid), (uint64_t)offset);
+}
+
 struct slice records_encode(const struct remote_partition *rp,
 			    struct remote_segment *const *segments, size_t count,
 			    enum remote_state state)
 {
 	bool is_start = state == REMOTE_COPY_STARTED;
-	uint8_t image_offset[IMAGE_OFFSET_HEADER_BYTES];
+	uint8_t image_offset[HEADER_BYTES], tombstone_offset[HEADER_BYTES];
 	const struct record_header headers[] = {
-		{STR_LIT(IMAGE_OFFSET_HEADER), {.data = image_offset, .len = sizeof(image_offset)}},
-		{STR_LIT(ORPHAN_HEADER), SLICE_NULL},
+		{STR_LIT(IMAGE_OFFSET_HEADER), {.data = image_offset, .len = HEADER_BYTES}},
+		{STR_LIT(ORPHAN_HEADER), {.data = tombstone_offset, .len = HEADER_BYTES}},
 	};
 	struct slice batch = SLICE_NULL;
 	struct batch_builder builder;
 	struct out value;
 	int rc = 0;
 
-	memcpy(image_offset, &rp->remote->topic.id, sizeof(struct uuid));
+	header_put(tombstone_offset, rp->remote,
+		   image_tombstone_offset(rp->remote->shard->image, rp->key.topic_id));
 	batch_builder_init(&builder, &BATCH_OPTIONS_DEFAULT);
 	out_init(&value, VALUE_BYTES_MAX);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		bool is_orphan = state == REMOTE_DELETE_STARTED && copy_is_orphan(rp, segments[i]);
 
 		out_reset(&value);
-		put_be64(image_offset + sizeof(struct uuid), (uint64_t)segments[i]->image_offset);
+		header_put(image_offset, rp->remote, segments[i]->image_offset);
 		rc = is_start ? encode_start(rp, segments[i], &value)
 			      : encode_update(rp, segments[i], state, &value);
 		if (rc == 0)
@@ -124,28 +133,44 @@ static struct remote_partition *partition_named(struct remote *remote, struct st
 	return remote_partition_of(remote, (struct partition_key){topic_id, index}, topic);
 }
 
-static int64_t image_offset_of(const struct remote *remote, const struct record *record)
+/* Returns whether the record has that header. *offset is left alone unless it is this cluster's. */
+static bool header_get(const struct remote *remote, const struct record *record, const char *name,
+		       int64_t *offset)
 {
 	struct record_header header;
 	const uint8_t *pos = NULL;
 
-	while (record_header_next(record, &pos, &header))
-		if (str_is(header.key, IMAGE_OFFSET_HEADER) &&
-		    header.value.len == IMAGE_OFFSET_HEADER_BYTES &&
+	while (record_header_next(record, &pos, &header)) {
+		if (!str_is(header.key, name))
+			continue;
+		if (header.value.len == HEADER_BYTES &&
 		    memcmp(header.value.data, &remote->topic.id, sizeof(struct uuid)) == 0)
-			return (int64_t)be64(header.value.data + sizeof(struct uuid));
-	return IMAGE_OFFSET_UNKNOWN;
+			*offset = (int64_t)be64(header.value.data + sizeof(struct uuid));
+		return true;
+	}
+	return false;
 }
 
-static bool has_orphan_header(const struct record *record)
+static int64_t image_offset_of(const struct remote *remote, const struct record *record)
 {
-	struct record_header header;
-	const uint8_t *pos = NULL;
+	int64_t offset = IMAGE_OFFSET_UNKNOWN;
 
-	while (record_header_next(record, &pos, &header))
-		if (str_is(header.key, ORPHAN_HEADER))
-			return true;
-	return false;
+	(void)header_get(remote, record, IMAGE_OFFSET_HEADER, &offset);
+	return offset;
+}
+
+static void apply_deletion(struct remote_partition *rp, const struct remote_segment *s,
+			   const struct record *record)
+{
+	int64_t tombstone_offset = -1;
+
+	rp->has_lost_copies = true;
+	if (!header_get(rp->remote, record, ORPHAN_HEADER, &tombstone_offset))
+		return;
+	rp->catalog.orphan_end_offset = MAX(rp->catalog.orphan_end_offset, s->end_offset);
+	/* Controllers that were restored from a backup may never reach an old record's offset. */
+	if (metadata_topic_is_loaded(rp->remote, rp->key))
+		rp->min_image_offset = MAX(rp->min_image_offset, tombstone_offset);
 }
 
 static int epoch_entry_order(const void *a, const void *b)
@@ -206,11 +231,10 @@ static int apply_update(struct remote *remote,
 		remote->topic.min_uploader_id = MIN(remote->topic.min_uploader_id, in->broker_id);
 	if (!s || !catalog_move(&rp->catalog, s, (enum remote_state)state))
 		return 0;
-	if (state == REMOTE_DELETE_STARTED && has_orphan_header(record))
-		rp->catalog.orphan_end_offset = MAX(rp->catalog.orphan_end_offset, s->end_offset);
+	if (state == REMOTE_DELETE_STARTED)
+		apply_deletion(rp, s, record);
 	if (state == REMOTE_COPY_FINISHED && in->custom_metadata.data)
 		s->custom_metadata = slice_copy(in->custom_metadata.data, in->custom_metadata.len);
-	rp->has_lost_copies |= state == REMOTE_DELETE_STARTED;
 	rp->expire_at_ms = 0;
 	return 0;
 }

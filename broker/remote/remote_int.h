@@ -98,6 +98,9 @@ struct remote_partition {
 	char *topic;
 	struct catalog catalog;
 	bool has_lost_copies; /* since the log was told where they end */
+	/* Of the latest tombstone for which any broker has deleted a copy. An older image is stale:
+	 * what this broker uploaded with it would be an orphan. */
+	int64_t min_image_offset;
 
 	struct upload *upload;     /* NULL: none is under way */
 	struct deletion *deletion; /* the same */

@@ -183,10 +183,15 @@ static void copy_run(struct env_work *work)
 			env->ops->close(env, files[i].piece->fd);
 }
 
+static bool may_upload(const struct remote_partition *rp, const struct partition *p)
+{
+	return p && partition_is_leader(p) && p->tier->tiering == LOG_TIERING_ON &&
+	       image_offset(rp->remote->shard->image) >= rp->min_image_offset;
+}
+
 static bool upload_is_wanted(const struct upload *u, const struct partition *p)
 {
-	return p && partition_is_leader(p) && p->leader_epoch == u->leader_epoch &&
-	       p->tier->tiering == LOG_TIERING_ON;
+	return may_upload(u->rp, p) && p->leader_epoch == u->leader_epoch;
 }
 
 static void finish_written(struct metadata_write *write)
@@ -360,7 +365,7 @@ void upload_step(struct remote_partition *rp, struct partition *p)
 	if ((u && u->is_busy) || !backoff_is_over(&rp->upload_backoff, rp->remote))
 		return;
 	if (!u) {
-		if (p && partition_is_leader(p) && p->tier->tiering == LOG_TIERING_ON)
+		if (may_upload(rp, p))
 			upload_start(rp, p);
 		return;
 	}

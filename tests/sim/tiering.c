@@ -550,8 +550,8 @@ static void check_missed_switch(struct tiering *t)
 
 	set_config(t, "remote.log.delete.on.disable", "true");
 	stop(t, n);
-	disabled_us = sim_now_us(s);
 	set_config(t, "remote.storage.enable", "false");
+	disabled_us = sim_now_us(s);
 	set_config(t, "remote.storage.enable", "true");
 	sim_node_start(n);
 	elect(t, (int32_t)n->index + 1);
@@ -687,6 +687,34 @@ static void check_lost_metadata(struct sim *s)
 	check_delete_topic(t);
 }
 
+/* The only replica goes on leading while it misses a switch. Any copy that it made would be an
+ * orphan, so it must keep the records that arrive once tiering is enabled again. */
+static void check_disconnected_leader(struct sim *s)
+{
+	struct tiering *t = tiering_new(s, "disconnected");
+	struct remote_status status;
+	struct life *leader;
+
+	for (begin(t); !tiering_topic(t); wait_for(t, "the topic"))
+		create(t, 1, "1", "false");
+	write_until(t, ROUND_RECORDS);
+	await_uploads(t, &status);
+	(void)move_metadata_away(t);
+	let_pass(s, 1000);
+	leader = s->node[tiering_topic(t)->partitions->leader - 1].life;
+	life_lag(leader, 8000);
+	set_config(t, "remote.storage.enable", "false");
+	while (sim_store_bytes(s->store) == status.remote_bytes)
+		wait_for(t, "the deletion of the old copies");
+	set_config(t, "remote.storage.enable", "true");
+	write_until(t, 2 * ROUND_RECORDS);
+	while (leader->is_lagging)
+		wait_for(t, "the end of the lag");
+	await_uploads(t, &status);
+	read_from(t, ROUND_RECORDS);
+	check_delete_topic(t);
+}
+
 static void check_transactions(struct sim *s)
 {
 	struct tiering *t = tiering_new(s, TRANSFERS_TOPIC);
@@ -720,4 +748,6 @@ void tiering_end(struct sim *s)
 	check_unclean_election(s);
 	if (world_below(&s->world, 2) == 0)
 		check_lost_metadata(s);
+	else
+		check_disconnected_leader(s);
 }
