@@ -12,6 +12,7 @@
 #include "remote/remote_int.h"
 
 #include "base/mem.h"
+#include "base/say.h"
 #include "metadata/tombstone.h"
 #include "wire/batch.h"
 #include "wire/record_frame.h"
@@ -169,8 +170,13 @@ static void apply_deletion(struct remote_partition *rp, const struct remote_segm
 		return;
 	rp->catalog.orphan_end_offset = MAX(rp->catalog.orphan_end_offset, s->end_offset);
 	/* Controllers that were restored from a backup may never reach an old record's offset. */
-	if (metadata_topic_is_loaded(rp->remote, rp->key))
-		rp->min_image_offset = MAX(rp->min_image_offset, tombstone_offset);
+	if (!metadata_topic_is_loaded(rp->remote, rp->key) ||
+	    tombstone_offset <= rp->seen_tombstone_offset)
+		return;
+	rp->seen_tombstone_offset = tombstone_offset;
+	if (image_offset(rp->remote->shard->image) < tombstone_offset)
+		say_info("%s-%d: uploads are paused until this broker has current metadata",
+			 rp->topic, rp->key.index);
 }
 
 static int epoch_entry_order(const void *a, const void *b)

@@ -144,6 +144,7 @@ static void remote_update_copied(struct remote_partition *rp, struct partition *
 	int64_t offset = rp->has_lost_copies ? log_local_start_offset(p->log) : known_offset;
 
 	rp->has_lost_copies = false;
+	lineage.first_image_offset = MAX(lineage.first_image_offset, rp->seen_tombstone_offset);
 	offset = catalog_covered_end(&rp->catalog, &lineage, offset, INT64_MAX);
 	if (offset != known_offset)
 		partition_set_copied(p, offset);

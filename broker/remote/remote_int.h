@@ -98,9 +98,9 @@ struct remote_partition {
 	char *topic;
 	struct catalog catalog;
 	bool has_lost_copies; /* since the log was told where they end */
-	/* Of the latest tombstone for which any broker has deleted a copy. An older image is stale:
-	 * what this broker uploaded with it would be an orphan. */
-	int64_t min_image_offset;
+	/* The latest that came with an orphan's deletion, since the catalog was loaded. The image
+	 * may not have that tombstone yet: a copy that is uploaded meanwhile is an orphan too. */
+	int64_t seen_tombstone_offset;
 
 	struct upload *upload;     /* NULL: none is under way */
 	struct deletion *deletion; /* the same */

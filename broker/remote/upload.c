@@ -4,9 +4,9 @@
  *	the segment is verified and uploaded; after a failure, again under the same id
  *	COPY_SEGMENT_FINISHED is committed
  *
- * If the leadership or the segment changes meanwhile, or another broker deletes the unfinished
- * copy, the upload is abandoned. It then removes its objects itself, as it may have written them
- * after that broker's deletion. */
+ * If the leadership or the segment changes meanwhile, the image turns out to be stale, or another
+ * broker deletes the unfinished copy, the upload is abandoned. It then removes its objects itself,
+ * as it may have written them after that broker's deletion. */
 #include "remote/remote_int.h"
 
 #include "base/mem.h"
@@ -186,7 +186,7 @@ static void copy_run(struct env_work *work)
 static bool may_upload(const struct remote_partition *rp, const struct partition *p)
 {
 	return p && partition_is_leader(p) && p->tier->tiering == LOG_TIERING_ON &&
-	       image_offset(rp->remote->shard->image) >= rp->min_image_offset;
+	       image_offset(rp->remote->shard->image) >= rp->seen_tombstone_offset;
 }
 
 static bool upload_is_wanted(const struct upload *u, const struct partition *p)
