@@ -291,9 +291,10 @@ static int retention_sync_snapshot(struct log *log, int64_t offset)
 	return log_no_space(rc) ? 0 : rc; /* deleting is how a full disk gets room again */
 }
 
-/* The segments below `offset` are about to be deleted. */
-static int retention_move_start(struct log *log, int64_t offset, struct err *err)
+/* The first `count` segments are about to be deleted. */
+static int retention_move_start(struct log *log, size_t count, struct err *err)
 {
+	int64_t offset = log->segments[count]->base_offset;
 	int rc = 0;
 
 	if (log->tiering != LOG_TIERING_ON || offset <= log->start_offset)
@@ -303,7 +304,10 @@ static int retention_move_start(struct log *log, int64_t offset, struct err *err
 		rc = epochs_store(log);
 	if (rc < 0)
 		return log_error(log, rc, err, "writing leader epochs");
-	rc = retention_sync_snapshot(log, offset);
+	/* A crash may end the deletion at any segment. */
+	for (size_t i = 1; rc == 0 && i <= count; i++)
+		if (log->segments[i]->base_offset > log->start_offset)
+			rc = retention_sync_snapshot(log, log->segments[i]->base_offset);
 	if (rc < 0)
 		return log_error(log, rc, err, "writing a producer snapshot");
 	log->remote_start_offset = log_start_offset(log);
@@ -339,7 +343,7 @@ int log_retain(struct log *log, unsigned *deleted_count, struct err *err)
 			return rc;
 	}
 	before = log->segments[0]->base_offset;
-	rc = retention_move_start(log, log->segments[count]->base_offset, err);
+	rc = retention_move_start(log, count, err);
 	if (rc == 0)
 		rc = log_segments_drop(log, 0, count, true, err);
 	if (rc < 0)

@@ -181,6 +181,21 @@ static void test_a_damaged_segment_with_a_copy_is_deleted(void **state)
 	assert_starts(f, 0, 20);
 }
 
+/* Recovery needs it for the transactions that began in remote segments. */
+static void test_an_interrupted_deletion_leaves_a_snapshot_at_the_start(void **state)
+{
+	struct fixture *f = *state;
+	char snapshot[sizeof(f->path) + 40], obstacle[sizeof(f->path) + 40];
+
+	snprintf(snapshot, sizeof(snapshot), "%s/00000000000000000010.snapshot", f->path);
+	snprintf(obstacle, sizeof(obstacle), "%s/00000000000000000010.log.deleted", f->path);
+	assert_int_equal(unlink(snapshot), 0); /* a roll does not sync it */
+	assert_int_equal(mkdir(obstacle, 0700), 0);
+	log_set_copied_end_offset(f->log, 20);
+	assert_int_equal(log_retain(f->log, NULL, NULL), E_OFFLINE);
+	assert_int_equal(access(snapshot, F_OK), 0);
+}
+
 static void test_a_lost_snapshot_is_rebuilt_for_the_upload(void **state)
 {
 	struct fixture *f = *state;
@@ -248,6 +263,7 @@ int main(void)
 		TEST(test_truncation_never_raises_the_log_start),
 		TEST(test_unstable_and_damaged_segments_are_no_candidates),
 		TEST(test_a_damaged_segment_with_a_copy_is_deleted),
+		TEST(test_an_interrupted_deletion_leaves_a_snapshot_at_the_start),
 		TEST(test_a_lost_snapshot_is_rebuilt_for_the_upload),
 		TEST(test_the_producers_outlive_the_local_segments),
 		TEST(test_a_restart_after_remote_records_knows_epochs_and_producers),
