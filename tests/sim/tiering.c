@@ -35,7 +35,7 @@ struct tiering {
 	bool is_writing;
 	int64_t read_offset;
 	bool is_reading, reads_randomly;
-	int64_t switches_until_us; /* 0: local retention applies from the start */
+	int64_t switches_until_us; /* 0: there are none, or no more */
 	int64_t end_us;
 };
 
@@ -260,6 +260,7 @@ static void switch_tiering(void *ctx)
 
 	if (has_config(t, "local.retention.bytes", "700")) {
 		ALTER(t, "remote.storage.enable", "TRUE"); /* this is no switch */
+		t->switches_until_us = 0;
 		return;
 	}
 	if (is_off && sim_now_us(s) >= t->switches_until_us)
@@ -731,7 +732,7 @@ void tiering_end(struct sim *s)
 	struct tiering *t = s->tiering;
 	struct remote_status status;
 
-	for (begin(t); !has_config(t, "local.retention.bytes", "700");)
+	for (begin(t); t->switches_until_us || !has_config(t, "local.retention.bytes", "700");)
 		wait_for(t, "the topic and its last switch");
 	write_until(t, t->acked_end + ROUND_RECORDS);
 	if (s->transfers)
