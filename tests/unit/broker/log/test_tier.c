@@ -2,6 +2,7 @@
  */
 #include "log_fixture.h"
 
+#include "log/cleaner.h"
 #include "log/tier.h"
 
 #include <fcntl.h>
@@ -181,6 +182,18 @@ static void test_a_damaged_segment_with_a_copy_is_deleted(void **state)
 	assert_starts(f, 0, 20);
 }
 
+static void test_a_log_with_remote_records_is_not_compacted(void **state)
+{
+	struct fixture *f = *state;
+
+	copy_until(f, 10);
+	f->config.cleanup_compact = true;
+	log_configure(f->log, &f->config);
+	assert_true(cleaner_ratio(f->log) < 0);
+	assert_int_equal(log_move_start(f->log, 10, NULL), 0);
+	assert_true(cleaner_ratio(f->log) >= 0);
+}
+
 /* Recovery needs it for the transactions that began in remote segments. */
 static void test_an_interrupted_deletion_leaves_a_snapshot_at_the_start(void **state)
 {
@@ -263,6 +276,7 @@ int main(void)
 		TEST(test_truncation_never_raises_the_log_start),
 		TEST(test_unstable_and_damaged_segments_are_no_candidates),
 		TEST(test_a_damaged_segment_with_a_copy_is_deleted),
+		TEST(test_a_log_with_remote_records_is_not_compacted),
 		TEST(test_an_interrupted_deletion_leaves_a_snapshot_at_the_start),
 		TEST(test_a_lost_snapshot_is_rebuilt_for_the_upload),
 		TEST(test_the_producers_outlive_the_local_segments),
