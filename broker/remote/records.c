@@ -163,6 +163,7 @@ static int64_t image_offset_of(const struct remote *remote, const struct record 
 static void apply_deletion(struct remote_partition *rp, const struct remote_segment *s,
 			   const struct record *record)
 {
+	struct partition *p = remote_replica(rp);
 	int64_t tombstone_offset = -1;
 
 	rp->has_lost_copies = true;
@@ -174,9 +175,11 @@ static void apply_deletion(struct remote_partition *rp, const struct remote_segm
 	    tombstone_offset <= rp->seen_tombstone_offset)
 		return;
 	rp->seen_tombstone_offset = tombstone_offset;
-	if (image_offset(rp->remote->shard->image) < tombstone_offset)
-		say_info("%s-%d: uploads are paused until this broker has current metadata",
-			 rp->topic, rp->key.index);
+	if (!p || image_offset(rp->remote->shard->image) >= tombstone_offset)
+		return;
+	say_info("%s-%d: uploads are paused until this broker has current metadata", rp->topic,
+		 rp->key.index);
+	log_set_copied_end_offset(p->log, 0); /* retention may run before the next step */
 }
 
 static int epoch_entry_order(const void *a, const void *b)
