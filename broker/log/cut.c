@@ -66,12 +66,16 @@ int log_truncate_fully(struct log *log, int64_t offset, struct err *err)
 		return rc;
 	say_info("%s: truncating fully, restarting at offset %" PRId64, log->name, offset);
 	truncation_begins(log);
-	rc = remove_snapshots_above(log, -1);
+	/* What is known of remote records must outlast the first segment. */
+	rc = remove_snapshots_above(log, log->remote_start_offset >= 0 ? log->start_offset : -1);
 	if (rc < 0)
 		return log_fail(log, rc, err, "removing producer snapshots");
 	rc = log_segments_drop(log, 0, log->segment_count, false, err);
 	if (rc < 0)
 		return rc;
+	rc = remove_snapshots_above(log, -1);
+	if (rc < 0)
+		return log_fail(log, rc, err, "removing producer snapshots");
 	rc = log_segment_create(log, offset);
 	if (rc < 0)
 		return log_fail(log, rc, err, "creating a segment");
@@ -274,21 +278,22 @@ static int roll_for_deletion(struct log *log, struct err *err)
 	return rc < 0 ? log_error(log, rc, err, "creating a segment") : 0;
 }
 
-/* A roll does not sync its snapshot, and this one cannot be rebuilt from the remaining segments.
- * Without it, recovery would not know the transactions that began in remote ones. */
-static int retention_sync_snapshot(struct log *log, int64_t offset)
+/* A roll does not sync its snapshot, and that of the first segment cannot be rebuilt. Without it,
+ * recovery would not know the transactions that began in remote segments. A crash may end the
+ * deletion of the first `count` segments at any of them. */
+static int retention_sync_snapshots(struct log *log, size_t count)
 {
-	char path[LOG_PATH_MAX];
-	struct slice snapshot = SLICE_NULL;
-	int rc = log_snapshot_at(log, offset, &snapshot);
+	int rc = 0;
 
-	file_path(path, log->path, offset, ".snapshot");
+	for (size_t i = 1; rc == 0 && i <= count; i++) {
+		if (log->segments[i]->base_offset > log->start_offset)
+			rc = snapshot_sync(log, log->segments[i]->base_offset);
+		if (log_no_space(rc)) /* deleting is how a full disk gets room again */
+			rc = 0;
+	}
 	if (rc == 0)
-		rc = env_write_file(log_env(log), path, snapshot.data, snapshot.len);
-	slice_unref(&snapshot);
-	if (rc == 0)
-		snapshots_add(&log->snapshots, offset);
-	return log_no_space(rc) ? 0 : rc; /* deleting is how a full disk gets room again */
+		rc = log_env(log)->ops->fsync_dir(log_env(log), log->path);
+	return log_no_space(rc) ? 0 : rc;
 }
 
 /* The first `count` segments are about to be deleted. */
@@ -304,10 +309,7 @@ static int retention_move_start(struct log *log, size_t count, struct err *err)
 		rc = epochs_store(log);
 	if (rc < 0)
 		return log_error(log, rc, err, "writing leader epochs");
-	/* A crash may end the deletion at any segment. */
-	for (size_t i = 1; rc == 0 && i <= count; i++)
-		if (log->segments[i]->base_offset > log->start_offset)
-			rc = retention_sync_snapshot(log, log->segments[i]->base_offset);
+	rc = retention_sync_snapshots(log, count);
 	if (rc < 0)
 		return log_error(log, rc, err, "writing a producer snapshot");
 	log->remote_start_offset = log_start_offset(log);

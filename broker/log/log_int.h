@@ -378,6 +378,9 @@ void snapshots_add(struct snapshots *list, int64_t offset);	/* found in the dire
 bool snapshots_have(const struct snapshots *list, int64_t offset);
 /* Writes END.snapshot, if the state has moved since the newest one. */
 MUST_USE int snapshot_write(struct log *log, bool sync);
+/* Of the base of a segment; it is rebuilt if it is missing or damaged. The directory is left to the
+ * caller. */
+MUST_USE int snapshot_sync(struct log *log, int64_t offset);
 /* Loads the newest good snapshot with log start <= offset <= `end_offset`; bad ones are removed.
  * The producers' end becomes its offset, or the log start. */
 MUST_USE int snapshot_load(struct log *log, int64_t end_offset);

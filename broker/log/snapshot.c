@@ -219,6 +219,38 @@ int snapshot_write(struct log *log, bool sync)
 	return rc;
 }
 
+static int snapshot_fsync(struct env *env, const char *path)
+{
+	int fd = env->ops->open(env, path, ENV_WRITE);
+	int rc;
+
+	if (fd < 0)
+		return fd;
+	rc = env->ops->fsync(env, fd);
+	env->ops->close(env, fd);
+	return rc;
+}
+
+int snapshot_sync(struct log *log, int64_t offset)
+{
+	char path[LOG_PATH_MAX];
+	struct slice snapshot = SLICE_NULL;
+	int rc = snapshot_bytes(log, offset, &snapshot);
+
+	file_path(path, log->path, offset, ".snapshot");
+	if (rc == 0) {
+		rc = snapshot_fsync(log_env(log), path);
+	} else {
+		rc = log_snapshot_at(log, offset, &snapshot);
+		if (rc == 0)
+			rc = env_write_file(log_env(log), path, snapshot.data, snapshot.len);
+	}
+	slice_unref(&snapshot);
+	if (rc == 0)
+		snapshots_add(&log->snapshots, offset);
+	return rc;
+}
+
 bool snapshot_is_intact(const uint8_t *data, size_t len)
 {
 	return len >= SNAPSHOT_HEAD_BYTES && be16(data) == SNAPSHOT_VERSION &&
