@@ -190,8 +190,8 @@ double cleaner_ratio(struct log *log)
 
 	if (!log->config->cleanup_compact || log->is_offline || log->is_uncleanable || log->cleaner)
 		return -1;
-	/* Remote records need the local tombstones and abort markers that follow them. */
-	if (log->remote_start_offset >= 0)
+	/* Remote copies are not compacted: they need the later tombstones and abort markers. */
+	if (log->tiering != LOG_TIERING_OFF)
 		return -1;
 	/* A round would fail at damaged bytes, and would conceal an emptied segment. */
 	if (log_damaged_offset(log) >= 0 || log->patch)

@@ -34,8 +34,8 @@ struct cleaner *cleaner_new(struct env *env, const struct cleaner_options *optio
 void cleaner_free(struct cleaner *c);	/* ends a round; NULL is fine */
 
 /* How badly a log wants to be cleaned: its dirty ratio, 2 if it must be cleaned now
- * (max.compaction.lag.ms), or -1 if there is nothing to do (also: not compacted, or a segment that
- * is damaged or failed a round is still there). */
+ * (max.compaction.lag.ms), or -1 if there is nothing to do (also: not compacted, tiered, or a
+ * segment that is damaged or failed a round is still there). */
 double cleaner_ratio(struct log *log);
 
 bool cleaner_is_idle(const struct cleaner *c);

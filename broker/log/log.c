@@ -568,7 +568,10 @@ static int open_state(struct log *log, struct err *err)
 		if (rc < 0)
 			return rc;
 	}
-	rc = snapshot_remove_strays(log);
+	/* A crash during a full truncation may leave a snapshot and no segment. */
+	rc = log->end_offset == 0 ? snapshot_remove(log, 1, INT64_MAX) : 0;
+	if (rc == 0)
+		rc = snapshot_remove_strays(log);
 	if (rc < 0)
 		return log_fail(log, rc, err, "removing producer snapshots");
 	/* Nobody flushed a log that has had no records. */

@@ -219,6 +219,7 @@ int snapshot_write(struct log *log, bool sync)
 	return rc;
 }
 
+/* Not log_fsync(): a full disk must not take the log offline for a snapshot. */
 static int snapshot_fsync(struct env *env, const char *path)
 {
 	int fd = env->ops->open(env, path, ENV_WRITE);

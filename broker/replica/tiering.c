@@ -1,5 +1,6 @@
 /* What tiered storage (broker/remote) needs of a partition. */
 #include "base/mem.h"
+#include "base/say.h"
 #include "log/tier.h"
 #include "metadata/tombstone.h"
 #include "replica/fetcher.h"
@@ -32,6 +33,10 @@ void partition_take_tier_config(struct partition *p, const struct topic_config *
 		.tombstone_offset = tombstone_offset,
 	};
 	/* Compaction can come from a new broker default, which must not give up remote records. */
+	if (config->cleanup_compact)
+		say_warn("%.*s-%d: neither uploaded nor compacted: set cleanup.policy=delete, or "
+			 "turn remote.storage.enable off",
+			 STR(p->topic), p->key.index);
 	if (config->remote_log_copy_disable || config->cleanup_compact)
 		return;
 	out->cleanup_delete = true;

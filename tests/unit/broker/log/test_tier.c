@@ -182,16 +182,30 @@ static void test_a_damaged_segment_with_a_copy_is_deleted(void **state)
 	assert_starts(f, 0, 20);
 }
 
-static void test_a_log_with_remote_records_is_not_compacted(void **state)
+static void test_a_tiered_log_is_not_compacted(void **state)
 {
 	struct fixture *f = *state;
 
-	copy_until(f, 10);
 	f->config.cleanup_compact = true;
 	log_configure(f->log, &f->config);
 	assert_true(cleaner_ratio(f->log) < 0);
-	assert_int_equal(log_move_start(f->log, 10, NULL), 0);
+	assert_int_equal(log_set_tiering(f->log, LOG_TIERING_OFF, NULL), 0);
 	assert_true(cleaner_ratio(f->log) >= 0);
+}
+
+static void test_a_snapshot_without_any_segment_is_removed(void **state)
+{
+	struct fixture *f = *state;
+	char path[sizeof(f->path) + 32];
+
+	copy_until(f, 30);
+	fixture_crash(f);
+	snprintf(path, sizeof(path), "%s/00000000000000000030.log", f->path);
+	assert_int_equal(unlink(path), 0);
+	fixture_open_log(f);
+	assert_int_equal(log_end_offset(f->log), 0);
+	snprintf(path, sizeof(path), "%s/00000000000000000030.snapshot", f->path);
+	assert_int_equal(access(path, F_OK), -1);
 }
 
 /* Recovery needs it for the transactions that began in remote segments. */
@@ -276,7 +290,8 @@ int main(void)
 		TEST(test_truncation_never_raises_the_log_start),
 		TEST(test_unstable_and_damaged_segments_are_no_candidates),
 		TEST(test_a_damaged_segment_with_a_copy_is_deleted),
-		TEST(test_a_log_with_remote_records_is_not_compacted),
+		TEST(test_a_tiered_log_is_not_compacted),
+		TEST(test_a_snapshot_without_any_segment_is_removed),
 		TEST(test_an_interrupted_deletion_leaves_a_snapshot_at_the_start),
 		TEST(test_a_lost_snapshot_is_rebuilt_for_the_upload),
 		TEST(test_the_producers_outlive_the_local_segments),
