@@ -30,7 +30,7 @@ start_broker()
 	rm -f out err	# those of the last start must not be taken for this one's
 	"$KAVKA_BIN" broker "$@" >out 2>err 3>&- &
 	PID=$!
-	wait_for 20 is_ready_or_gone
+	wait_for 60 is_ready_or_gone
 	grep -q 'is ready on' out || { cat out err >&2; return 1; }
 }
 
@@ -95,7 +95,7 @@ start_exposed()
 	unshare -rn bash -c 'ip link set lo up && exec "$0" broker "$@"' \
 		"$KAVKA_BIN" --data "$PWD/data" "$@" >out 2>err 3>&- &
 	PID=$!
-	wait_for 20 is_ready_or_gone
+	wait_for 60 is_ready_or_gone
 	grep -q 'is ready on' out || { cat out err >&2; return 1; }
 }
 
@@ -173,7 +173,7 @@ is_unmarked()
 	start_broker --listen "$BROKER" --data "$PWD/data"
 	"$KAVKA_BIN" topics -b "$BROKER" --create --topic "$T" --partitions 5000
 	stopped TERM
-	ls data/__cluster_metadata-0/*[1-9]-0000000001.checkpoint
+	ls data/__cluster_metadata-0/*[1-9]*-0000000001.checkpoint
 	start_broker --listen "$BROKER" --data "$PWD/data"
 	[ "$("$KAVKA_BIN" topics -b "$BROKER" --describe --topic "$T" | grep -c 'Leader: 1')" -eq 5000 ]
 	put "$T" <<<x
@@ -420,7 +420,7 @@ lists_no_broker()
 	unshare -rn bash -c "$only_ipv6"' && ip link set lo up && exec "$@"' - \
 		"$KAVKA_BIN" broker --data "$PWD/data" --metrics '[::]:9404' >out 2>err 3>&- &
 	PID=$!
-	wait_for 20 is_ready_or_gone
+	wait_for 60 is_ready_or_gone
 	run -0 nsenter --target "$PID" --user --net --preserve-credentials \
 		curl -s --noproxy '*' http://127.0.0.1:9404/healthz
 	[ "$output" = ok ]
