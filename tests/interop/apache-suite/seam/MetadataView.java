@@ -9,6 +9,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.Properties;
 import kafka.server.KafkaConfig;
 import org.apache.kafka.common.config.ConfigResource;
@@ -50,12 +51,27 @@ public final class MetadataView {
 		cache = new KRaftMetadataCache(node.id, () -> KRaftVersion.KRAFT_VERSION_0);
 		refreshingCache = Fake.answering(KRaftMetadataCache.class, call -> {
 			image();
+			if (call.getMethod().getName().equals("numPartitions")
+					&& awaitsRemoteMetadata(call.getArgument(0))) {
+				return Optional.empty();
+			}
 			try {
 				return call.getMethod().invoke(cache, call.getRawArguments());
 			} catch (InvocationTargetException e) {
 				throw e.getCause();
 			}
 		});
+	}
+
+	/**
+	 * Apache Kafka creates __remote_log_metadata at its start, kavka after the first tiered
+	 * topic. So a test that waits for such a topic must wait for both.
+	 */
+	private boolean awaitsRemoteMetadata(String topic) {
+		Properties configs = configs(ConfigResource.Type.TOPIC, topic);
+
+		return Boolean.parseBoolean(configs.getProperty("remote.storage.enable"))
+			&& image().topics().getTopic("__remote_log_metadata") == null;
 	}
 
 	public KRaftMetadataCache cache() {
