@@ -21,11 +21,30 @@
 
 #define POLL_MS 1000
 
+/* The session has fenced its predecessor, so an open transaction is another producer's, or one of
+ * ours that hangs: Apache Kafka's coordinator skips the marker of a partition without a leader. */
+static int sink_open_transaction(const struct part *part, struct err *err)
+{
+	const struct target_part *target = &part->target;
+	/* The progress includes its records, so an abort would leave a gap. */
+	bool is_committed =
+		target->has_state && target->stable_offset < target->state.chunk.end.target;
+
+	return err_set(err, E_EXISTS,
+		       "%.*s-%d on the target has an open transaction at offset %" PRId64 "%s",
+		       STR(part->pub.topic->target_name), part->pub.index, target->stable_offset,
+		       is_committed ? " that has lost its commit marker; delete the topic there to "
+				      "start over"
+				    : "; abort it if 'kavka transactions find-hanging' lists it");
+}
+
 static int sink_foreign(const struct transfer *t, const struct part *part, struct err *err)
 {
 	/* The target of a restore may be the live original. */
 	const char *advice = t->options.reader ? "use --append or --as" : "delete the topic there";
 
+	if (!part->target.has_committed_tail)
+		return sink_open_transaction(part, err);
 	return err_set(err, E_EXISTS,
 		       "%.*s-%d on the target has records that do not come from this source; %s, "
 		       "or leave it out",
@@ -147,6 +166,7 @@ static int sink_inspect_tails(struct transfer *t, struct span *spans, size_t cou
 	if (rc == 0)
 		rc = reader_assign(&reader, spans, count, err);
 	while (rc >= 0 && reader.left_count > 0) {
+		struct target_part *target;
 		struct reading r;
 
 		rc = reader_next(&reader, POLL_MS, &r, err);
@@ -156,7 +176,8 @@ static int sink_inspect_tails(struct transfer *t, struct span *spans, size_t cou
 		}
 		if (rc <= 0 || r.batch.record_count == 0 || r.batch.base_offset >= r.span->offset)
 			continue;
-		((struct part *)r.span->owner)->target.is_foreign = true;
+		target = &((struct part *)r.span->owner)->target;
+		target->is_foreign = target->has_committed_tail = true;
 		reader_finish(&reader, r.span);
 	}
 	reader_fini(&reader);
@@ -180,6 +201,7 @@ static struct span sink_tail(const struct transfer *t, struct part *part, int64_
 	};
 
 	target->next_offset = target->begun_offset = target->written_offset = high_watermark;
+	target->stable_offset = stable_offset;
 	target->is_foreign = stable_offset < high_watermark && !t->is_dry && !t->options.appends;
 	/* A single offset can only be our marker. */
 	if (t->options.appends || (head->len > 0 && stable_offset == head->end.target + 1))

@@ -33,10 +33,12 @@ struct target_part {
 	bool has_state;
 	struct str other_origin; /* of the state, if that is not the source's; else null */
 	int64_t oldest_offset;   /* of the copy of the source's first record, if it has one */
-	bool is_foreign;         /* other records follow ours */
+	bool is_foreign;         /* other records follow ours, or a transaction is open */
+	bool has_committed_tail; /* committed records follow ours */
 	bool has_consumers;      /* see groups_find_switched() */
 	bool is_restamped;       /* with LogAppendTime */
 	int64_t start_offset;    /* the log start offset */
+	int64_t stable_offset;   /* the last stable offset when the session began */
 	int64_t next_offset;     /* that our next record will get */
 	int64_t begun_offset;    /* `next_offset` when the transaction began */
 	int64_t written_offset;  /* after the last acknowledged record */

@@ -778,6 +778,37 @@ begin_offset()
 	[ "$(records to | wc -l)" -eq 4 ]
 }
 
+@test "migrate: an open transaction on the target is named, and no obstacle once it is aborted" {
+	from topics create "$T" -p 1
+	to topics create "$T" -p 1
+	put 1 3
+	BROKER=$OTHER begin 9
+	run -1 migrate
+	[[ "$output" == *"$T-0 on the target has an open transaction at offset 0; abort it if"* ]]
+	kill -TERM "${pids[0]}" && wait "${pids[0]}" || true
+	wait_for 60 migrate
+	is_same
+}
+
+@test "migrate: it advises against aborting its own transaction whose commit marker is lost" {
+	local marker_bytes=78
+
+	dir=$BATS_TEST_TMPDIR/target
+	OTHER=$("$support_dir/broker" start "$dir")
+	from topics create "$T" -p 1
+	put 1 3
+	migrate
+	wait_for 60 is_same
+	"$support_dir/broker" kill "$dir"
+	find "$dir" -path "*/$T-0/*.log" -exec truncate -s "-$marker_bytes" {} +
+	"$support_dir/broker" restart "$dir"
+	put 4 4
+	run migrate
+	"$support_dir/broker" stop "$dir"
+	[ "$status" -eq 1 ]
+	[[ "$output" == *"transaction at offset 0 that has lost its commit marker; delete the topic"* ]]
+}
+
 @test "migrate: a source that has lost migrated records is refused, also when it has grown again" {
 	dir=$BATS_TEST_TMPDIR/source
 	unset KAFKA_CLUSTER_ID
