@@ -163,6 +163,11 @@ clients_lane()
 	is_full || return
 	isolated "long command tests" 300 "${cli_tests[@]:?}" tests/cli/full
 	isolated "long chaos" 400 tests/chaos/run
+	isolated "missing disks and old snapshots under chaos" 100 \
+		tests/chaos/run --faults snapshot,unmount,kill --every 5 --seconds 90 --seed 7
+	isolated "a lost controller majority under chaos" 100 tests/chaos/run --quorum dynamic \
+		--faults lose-majority,kill --every 10 --seconds 60 --seed 7
+	isolated "all nodes killed at once" 100 tests/chaos/whole --rounds 10 --seed 7
 	isolated "16 shards in 256 MiB" 400 tests/chaos/limits --memory 256 --shards 16
 	isolated "long tiered chaos, directory" 100 tests/chaos/tiered --seed 7
 	isolated "long tiered chaos, S3" 100 tests/chaos/tiered --store s3 --seed 7
