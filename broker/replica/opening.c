@@ -233,16 +233,17 @@ static void opened_check_end(const struct opened *o, const struct image_partitio
 	}
 	if (MAX(partition_log_end_offset(p), 0) >= expected || !may_be_elected(p->set, from))
 		return;
-	if (p->log)
-		say_error("%.*s-%d: committed records from offset %" PRId64 " on %s%s",
-			  STR(p->topic), p->index, log_end_offset(p->log), verdict,
-			  from->replicas.count == 1
-				  ? ""
-				  : ": this replica does not lead until it has caught up (if no "
-				    "other one is eligible, run kavka elect --election-type "
-				    "unclean --all-topic-partitions; if none is intact, accept the "
-				    "loss with the topic config "
-				    "unclean.leader.election.enable=true)");
+	if (p->log && from->replicas.count == 1)
+		say_error("%.*s-%d: committed records from offset %" PRId64 " on %s", STR(p->topic),
+			  p->index, log_end_offset(p->log), verdict);
+	else if (p->log)
+		say_error("%.*s-%d: committed records from offset %" PRId64 " on %s: this replica "
+			  "does not lead until it has caught up (if no other one is eligible, run "
+			  "kavka elect --election-type unclean --topic %.*s --partition %d; if "
+			  "none is intact, accept the loss with the topic config "
+			  "unclean.leader.election.enable=true)",
+			  STR(p->topic), p->index, log_end_offset(p->log), verdict, STR(p->topic),
+			  p->index);
 	withdrawal_note_incomplete(p, expected);
 }
 
