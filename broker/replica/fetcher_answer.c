@@ -200,7 +200,10 @@ static void follow_answered(struct partition *p, const struct fetch_response_par
 		else
 			follow_took(p, in);
 		return;
-	case KERR_OFFSET_OUT_OF_RANGE: p->follow->state = FOLLOW_ASKS_END; return;
+	case KERR_OFFSET_OUT_OF_RANGE:
+		partition_check_epoch(p);
+		p->follow->state = FOLLOW_ASKS_END;
+		return;
 	case KERR_OFFSET_MOVED_TO_TIERED_STORAGE:
 		if (!config_bool(p->set->config, CONFIG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE))
 			follow_fail(p, "its older records need remote storage, which is off");
@@ -297,6 +300,10 @@ static void follow_learns_start(struct partition *p, int64_t leader_start_offset
 	p->follow->state = FOLLOW_FETCHES;
 	if (leader_start_offset <= log_end_offset(p->log)) {
 		follow_delay(p); /* in range by now, or never: no haste */
+		/* A rebuild begins at the log start. */
+		rc = p->is_stale ? log_follow_start(p->log, leader_start_offset, &err) : 0;
+		if (rc < 0)
+			follow_log_failed(p, rc, &err);
 		return;
 	}
 	say_warn("%.*s-%d: the leader's log begins at %" PRId64 ", after the end of ours",

@@ -65,6 +65,18 @@ void partition_check_stale(struct partition *p, struct slice records)
 	partition_tick_soon(p);
 }
 
+/* No checksum covers a batch's leader epoch, and recovery adopts it. */
+void partition_check_epoch(struct partition *p)
+{
+	if (p->is_stale || log_latest_epoch(p->log) <= p->leader_epoch)
+		return;
+	p->is_stale = true;
+	say_warn("%.*s-%d: the log has leader epoch %d, which the partition has not reached (is a "
+		 "batch header damaged?): it has to be rebuilt",
+		 STR(p->topic), p->index, log_latest_epoch(p->log));
+	partition_tick_soon(p);
+}
+
 void partition_clear_stale(struct partition *p)
 {
 	p->found_append_ms = -1;

@@ -9,7 +9,8 @@
  *   which may have acknowledged them.
  * - stale: its log is old, as after a restore from a snapshot, and the leader has compacted offsets
  *   beyond its end. It appends nothing, which keeps it out of the ISR. Its log thus stays as it was
- *   found, and a restart detects the same again.
+ *   found, and a restart detects the same again. A log with an impossible leader epoch is treated
+ *   alike, since the leader cannot tell where it diverges.
  *
  * The old log is untouched until the copy is complete and flushed (log/replace.h). Any damage in
  * the source, and any change of leader epoch, abandons the copy.
@@ -28,6 +29,8 @@ struct rebuild;
 
 /* Sets p->is_stale by the records that the follower has fetched, before they are appended. */
 void partition_check_stale(struct partition *p, struct slice records);
+/* Sets it if the leader has refused a fetch, and the log has a leader epoch above the leader's. */
+void partition_check_epoch(struct partition *p);
 /* The log is no longer suspected of being stale. */
 void partition_clear_stale(struct partition *p);
 

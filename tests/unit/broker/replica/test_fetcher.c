@@ -1100,6 +1100,20 @@ static void test_out_of_range_without_cause_keeps_the_log(void **state)
 	assert_int_equal(partition_log_start_offset(p), 0);
 }
 
+static void test_an_impossible_epoch_asks_for_a_rebuild(void **state)
+{
+	struct channel *c;
+	struct partition *p = with_history(*state, &c);
+
+	assert_int_equal(log_assign_epoch(p->log, 65536, NULL), 0);
+	reply_error(c, KERR_OFFSET_OUT_OF_RANGE);
+	assert_true(p->is_stale);
+	reply_offset(c, LIST_LATEST, 100);
+	reply_offset(c, LIST_EARLIEST, 5);
+	assert_int_equal(partition_log_start_offset(p), 5);
+	assert_int_equal(partition_log_end_offset(p), 15);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -1125,6 +1139,7 @@ int main(void)
 		T(test_overlapping_records_stop_it),
 		T(test_remote_records_stop_it),
 		T(test_out_of_range_without_cause_keeps_the_log),
+		T(test_an_impossible_epoch_asks_for_a_rebuild),
 		T(test_cuts_where_histories_part),
 		T(test_forgets_an_epoch_without_records),
 		T(test_a_leader_with_less),
