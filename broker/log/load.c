@@ -9,6 +9,7 @@
  *	X.damaged.deleted	segment X awaits repair
  *	X.missing.deleted	segment X is a placeholder for missing ones
  *	incomplete.deleted	see log_set_incomplete()
+ *	LOG_INVENTORY_FILE	see inventory.c
  * Source: LogLoader.java. */
 #include "base/err.h"
 #include "base/mem.h"
@@ -54,6 +55,7 @@ struct found_list {
 	struct found *items;
 	size_t count, cap;
 	bool has_incomplete_file;
+	bool has_inventory;
 	bool has_swap_file;
 };
 
@@ -91,6 +93,10 @@ static int found_entry(void *ctx, const char *name, bool is_dir)
 	struct found found;
 
 	list->has_incomplete_file |= strcmp(name, LOG_INCOMPLETE_FILE) == 0;
+	if (strcmp(name, LOG_INVENTORY_FILE) == 0) {
+		list->has_inventory = true;
+		return 0;
+	}
 	if (is_dir || !found_parse(name, &found))
 		return 0;
 	list->has_swap_file |= found.state == FILE_SWAP;
@@ -255,7 +261,7 @@ static int handle_orphan(struct log *log, const struct found_list *list, struct 
 		return found_remove(log, f);
 	if (log->options->is_replicated && !list->has_swap_file && previous >= 0 &&
 	    log->segments[previous] != log_active(log)) {
-		log->segments[previous]->precedes_orphan = true;
+		log->segments[previous]->precedes_loss = true;
 		return 0; /* see log_adopt_orphans() */
 	}
 	found_path(log, f, path);
@@ -388,6 +394,9 @@ int log_load_segments(struct log *log, int64_t *recover_from, struct err *err)
 	int rc = log_env(log)->ops->list(log_env(log), log->path, found_entry, &list);
 
 	log->is_incomplete = list.has_incomplete_file;
+	log->has_inventory = list.has_inventory;
+	if (rc == 0 && list.has_swap_file)
+		rc = inventory_remove(log);
 	if (rc == 0)
 		rc = remove_leftovers(log, &list);
 	if (rc == 0)

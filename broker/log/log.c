@@ -138,7 +138,7 @@ void log_segment_insert(struct log *log, struct segment *s)
 int log_segments_drop(struct log *log, size_t first, size_t count, bool delayed, struct err *err)
 {
 	int64_t size_before = log->size_bytes;
-	int rc = 0;
+	int rc = delayed ? 0 : inventory_remove(log);
 
 	assert(first + count <= log->segment_count);
 	/* Retention takes the oldest first, truncation the newest: a crash leaves no hole. */
@@ -195,6 +195,11 @@ int log_segments_replace(struct log *log, size_t count, struct segment *s)
 	end_offset = log_segment_end(log, first + count - 1);
 	s->is_cleaned = false;
 	s->log = log;
+	rc = inventory_remove(log);
+	if (rc < 0) {
+		segment_free(s);
+		return rc;
+	}
 	rc = log_segments_drop(log, first, count, true, NULL);
 	if (rc == 0)
 		rc = log_segment_rename(log, s->base_offset, ".swap", "");
@@ -202,7 +207,7 @@ int log_segments_replace(struct log *log, size_t count, struct segment *s)
 		rc = snapshot_remove(log, s->base_offset + 1, end_offset);
 	log_segment_insert(log, s);
 	log->size_bytes += s->size_bytes;
-	return rc;
+	return rc < 0 ? rc : inventory_update(log);
 }
 
 int log_segment_add(struct log *log, struct segment *s)
@@ -559,7 +564,8 @@ static int open_state(struct log *log, struct err *err)
 				      ? log->options->cleaner_offset
 				      : -1;
 	log_set_high_watermark(log, log->options->high_watermark);
-	return 0;
+	rc = inventory_update(log);
+	return rc < 0 ? log_fail(log, rc, err, "listing the segments") : 0;
 }
 
 /* Begins the syncs that loading and recovery have requested. A shortage must not prevent opening:

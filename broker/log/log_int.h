@@ -146,7 +146,7 @@ struct segment {
 	bool is_cleaned;		/* the cleaner's: files end in .cleaned */
 	bool is_marked;			/* segment_mark() */
 	bool is_reindexing;		/* segment_reindex_begin() */
-	bool precedes_orphan;		/* at startup, an index without its .log followed it */
+	bool precedes_loss;		/* by an orphaned index or the inventory, at startup */
 	bool has_max_timestamp;		/* the three below are known */
 	int64_t max_timestamp;		/* -1: none */
 	int64_t max_timestamp_offset;	/* last offset of the batch that has it */
@@ -466,6 +466,8 @@ struct log {
 	bool has_disk_failed;		/* that is why it is offline */
 	bool has_read_error;		/* log_pread() has met an unreadable block */
 	bool is_incomplete;		/* LOG_INCOMPLETE_FILE exists */
+	bool has_inventory;		/* LOG_INVENTORY_FILE exists */
+	int64_t inventory_limit;	/* 1 + the last base offset in it; 0: none is known */
 	bool has_new_files;		/* the directory wants an fsync */
 	bool is_new_name;		/* and so does the one above it */
 	struct segment **segments;	/* by base offset; at least one when open */
@@ -601,6 +603,18 @@ void log_note_removed_files(struct log *log);
 /* An empty, damaged segment before an existing one, for offsets whose files are missing. Reads skip
  * it, as only the other replicas can tell whether there should be records. */
 MUST_USE int log_placeholder_create(struct log *log, int64_t base_offset);
+
+/* ---- The inventory of a compacted log (inventory.c) ------------------------------------------ */
+
+/* Apache Kafka and kavka 0.4 would leave it stale, so it has a name that both remove at startup:
+ * that of a deleted index, at an offset that no segment has. */
+#define LOG_INVENTORY_FILE "09223372036854775807.index.deleted"
+/* Sets precedes_loss where listed records are missing. Fails only for a shortage. */
+MUST_USE int inventory_check(struct log *log);
+/* Call before a closed segment is replaced or truncated. -errno. */
+MUST_USE int inventory_remove(struct log *log);
+/* Rewrites it if it is outdated; after a shortage, the next call does. -errno. */
+MUST_USE int inventory_update(struct log *log);
 
 /* ---- The extent of damage (survey.c) --------------------------------------------------------- */
 

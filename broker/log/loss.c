@@ -146,7 +146,7 @@ static int check_empty_segment(struct segment *s, int64_t end_offset)
 	int rc = segment_max_timestamp(s, NULL);
 
 	/* Compaction leaves empty segments too, but with empty indexes. */
-	if (rc < 0 || (s->max_timestamp <= 0 && !s->is_damaged))
+	if (rc < 0 || (s->max_timestamp <= 0 && !s->is_damaged && !s->precedes_loss))
 		return rc;
 	say_error("%s: the records at offsets [%" PRId64 ", %" PRId64 ") are missing", s->log->name,
 		  s->base_offset, end_offset);
@@ -185,7 +185,7 @@ static int check_segment_end(struct segment *s, int64_t end_offset)
 	int64_t pos;
 	int rc;
 
-	if (!s->precedes_orphan &&
+	if (!s->precedes_loss &&
 	    (log->config->cleanup_compact || s->base_offset < log->options->cleaner_offset))
 		return 0;
 	rc = segment_find(s, end_offset - 1, &pos, &b, NULL);
@@ -195,7 +195,7 @@ static int check_segment_end(struct segment *s, int64_t end_offset)
 	}
 	if (rc != 0 && rc != E_CORRUPT)
 		return MIN(rc, 0);
-	if (rc == 0 && !s->precedes_orphan && segment_was_compacted(s, end_offset))
+	if (rc == 0 && !s->precedes_loss && segment_was_compacted(s, end_offset))
 		return 0;
 	rc = survey_advance(&survey, s->size_bytes);
 	if (rc == 0 && survey.damage_count > 0)
@@ -221,14 +221,16 @@ static int check_closed_segment(struct log *log, size_t index)
 
 int log_find_lost_segments(struct log *log, struct err *err)
 {
-	bool has_orphans = false;
-	int rc = log->options->is_replicated ? restore_start(log) : 0;
+	bool has_losses = false;
+	int rc = inventory_check(log);
 
+	if (rc == 0 && log->options->is_replicated)
+		rc = restore_start(log);
 	for (size_t i = 0; rc == 0 && i + 1 < log->segment_count; i++) {
-		has_orphans |= log->segments[i]->precedes_orphan;
+		has_losses |= log->segments[i]->precedes_loss;
 		rc = check_closed_segment(log, i);
 	}
-	if (rc == 0 && has_orphans)
+	if (rc == 0 && has_losses)
 		rc = log_adopt_orphans(log);
 	return rc < 0 ? log_fail(log, rc, err, "checking for lost segments") : 0;
 }

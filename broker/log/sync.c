@@ -437,6 +437,8 @@ static void log_advance_recovery_point(struct log *log, int64_t offset)
 		if (log_segment_end(log, i) <= log->recovery_point)
 			rc = segment_unmark(s);
 	}
+	if (rc == 0)
+		rc = inventory_update(log);
 	if (rc < 0)
 		(void)log_error(log, rc, NULL, "after a flush");
 }

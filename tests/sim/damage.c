@@ -49,10 +49,9 @@ enum harm {
 	HARM_REMOVE_LOG_FILE,
 	HARM_REMOVE_DIRECTORY,
 	HARM_OLD_SNAPSHOT,
-	/* only without compaction, whose gaps these resemble */
 	HARM_SHORTEN_SEGMENT,
 	HARM_REMOVE_SEGMENT,
-	HARM_FLIP_ALL, /* every running replica, in different batches */
+	HARM_FLIP_ALL, /* every running replica, in different batches; only without compaction */
 	HARM_COUNT,
 };
 
@@ -322,7 +321,9 @@ static void harm_apply(struct damage *d, struct files *f, enum harm harm, int64_
 	pos += spot.pos;
 	switch (harm) {
 	case HARM_EMPTY_SEGMENT: must(ops->truncate(f->env, fd, 0)); break;
-	case HARM_SHORTEN_SEGMENT: must(ops->truncate(f->env, fd, pos)); break;
+	case HARM_SHORTEN_SEGMENT:
+		must(ops->truncate(f->env, fd, world_below(w, 2) ? pos : spot.pos));
+		break;
 	case HARM_REMOVE_LOG_FILE: must(ops->unlink(f->env, files_path(f, index, ".log"))); break;
 	case HARM_REMOVE_SEGMENT:
 		must(ops->unlink(f->env, files_path(f, index, ".log")));
@@ -571,8 +572,8 @@ void scenario_damage(struct sim *s, bool is_compacted)
 	struct damage *d = damage_new(s, is_compacted);
 
 	for (unsigned replica = 0; replica < REPLICAS; replica++) {
-		enum harm harm = (enum harm)world_below(
-			&s->world, is_compacted ? HARM_SHORTEN_SEGMENT : HARM_COUNT);
+		enum harm harm = (enum harm)world_below(&s->world,
+							is_compacted ? HARM_FLIP_ALL : HARM_COUNT);
 
 		damage_begin_round(d, harm_names[harm]);
 		if (harm == HARM_OLD_SNAPSHOT)

@@ -744,8 +744,10 @@ static void fail_every(enum fault fault)
 			assert_true(cleaner_is_idle(c));
 		}
 		fixture_crash(&f);
+		f.options.is_replicated = true;
 		fixture_open_log(&f);
 		assert_int_equal(log_end_offset(f.log), 120);
+		assert_int_equal(log_damaged_offset(f.log), -1);
 		check_model(&f, &m, false);
 		fixture_close_log(&f);
 		cleaner_free(c);

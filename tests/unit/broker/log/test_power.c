@@ -276,9 +276,11 @@ static void test_cleaner(void **state UNUSED)
 		for (int i = 0; i < steps; i++)
 			assert_true(cleaner_step(c, 1000) >= 0);
 		f->options.recovery_point = log_recovery_point(f->log);
+		f->options.is_replicated = true;
 		power_fails();
 		fixture_open_log(f);
 		assert_int_equal(log_end_offset(f->log), end);
+		assert_int_equal(log_damaged_offset(f->log), -1);
 		/* Every second record is the only one of its key. */
 		for (int64_t offset = 1; offset < end; offset += 2) {
 			struct log_read_result r;
