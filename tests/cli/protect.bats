@@ -5,7 +5,8 @@ load common
 
 setup_file()
 {
-	suite_start
+	# Apache's test broker has the id of a published example, which a profile does not record.
+	KAFKA_CLUSTER_ID=cHJvdGVjdGVkLWNsdXN0ZQ suite_start
 }
 
 teardown_file()
