@@ -7,6 +7,7 @@
 #include "output/print.h"
 
 #include <errno.h>
+#include <signal.h>
 
 static volatile sig_atomic_t is_writing;
 

@@ -18,8 +18,8 @@ static const int signals_numbers[] = {SIGINT, SIGTERM, SIGHUP};
 
 /* Shared with the handler, which may run on any thread. */
 static struct {
-	volatile sig_atomic_t number; /* of the request; 0: RUNNING */
-	volatile sig_atomic_t is_terminating, is_overdue;
+	_Atomic int number; /* of the request; 0: RUNNING */
+	_Atomic bool is_terminating, is_overdue;
 	_Atomic int64_t requested_ms;
 	void (*_Atomic wake)(void);
 	void (*_Atomic restore)(void);
@@ -85,7 +85,7 @@ static void signals_handle(int number)
 		request.number = number;
 	}
 	if (number == SIGTERM && !request.is_terminating) {
-		request.is_terminating = 1;
+		request.is_terminating = true;
 		(void)signal(SIGALRM, signals_time_out);
 		alarm(SIGNALS_EXIT_S);
 	}
@@ -153,7 +153,7 @@ static void signals_tick(struct timer *timer)
 	client_timer_start(s->client, timer, GRACE_TICK_MS);
 	if (++s->grace_elapsed_s < SIGNALS_GRACE_S)
 		return;
-	request.is_overdue = 1;
+	request.is_overdue = true;
 	client_interrupt(s->client);
 	if (s->other_client)
 		client_interrupt(s->other_client);

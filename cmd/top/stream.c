@@ -7,6 +7,8 @@
 #include "monitor/sampler.h"
 #include "output/print.h"
 
+#include <signal.h>
+
 struct stream {
 	struct top_model model;
 	struct sampler sampler;

@@ -22,7 +22,7 @@ static struct {
 	uint64_t written; /* bytes written to stdout so far */
 	int failed;
 	int terminal; /* 0: not determined yet, 1: yes, -1: no */
-	const volatile sig_atomic_t *stop;
+	const _Atomic int *stop;
 	bool has_stalled; /* a write timed out while stopping; later writes do not wait */
 	struct out *to_stdout, *to_stderr;
 	struct out escaped; /* scratch space of one call */
@@ -118,7 +118,7 @@ static int print_write(int fd, const char *data, size_t len, uint64_t *written)
 	return 0;
 }
 
-void print_stop_on(const volatile sig_atomic_t *seen)
+void print_stop_on(const _Atomic int *seen)
 {
 	print_now.stop = seen;
 }

@@ -23,7 +23,6 @@
 #include "base/buf.h"
 #include "base/check.h"
 
-#include <signal.h>
 #include <stdarg.h>
 #include <stdbool.h>
 
@@ -63,7 +62,7 @@ size_t print_held(void);
 /* A signal shall end writes to a stdout that takes nothing more: set `*seen` in the handler, which
  * must interrupt system calls. What a reader still takes is written; then writing fails with
  * -EINTR. */
-void print_stop_on(const volatile sig_atomic_t *seen);
+void print_stop_on(const _Atomic int *seen);
 /* Forgets a failure that was dealt with, and what is buffered. */
 void print_forget(void);
 /* Is stdout a terminal? Asked once. */

@@ -7,6 +7,7 @@
 /* NOLINTNEXTLINE(bugprone-suspicious-include) */
 #include "output/print.c"
 
+#include <signal.h>
 #include <sys/wait.h>
 
 static int64_t fake_now_ms, fake_step_ms;
