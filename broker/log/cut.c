@@ -31,6 +31,9 @@ static int ended_at(struct log *log, int64_t offset, unsigned sync_flags, struct
 	log_places_clear(log);
 	log->synced_snapshot_offset = 0;
 	log->epochs.is_unwritten |= epochs_truncate_end(&log->epochs, offset);
+	rc = inventory_update(log);
+	if (rc < 0)
+		return log_fail(log, rc, err, "listing the segments");
 	rc = log_rebuild_producers(log, err);
 	return rc < 0 ? rc : log_sync(log, sync_flags, err);
 }

@@ -146,6 +146,19 @@ static void test_compaction_is_no_damage(void **state)
 	}
 }
 
+static void test_a_swap_completed_at_startup_is_no_damage(void **state)
+{
+	struct fixture *f = *state;
+	int64_t batch_bytes = f->log->segments[1]->size_bytes / SEGMENT_RECORDS;
+	char swap_path[LOG_PATH_MAX];
+
+	crash(f);
+	file_path(swap_path, f->path, 3, ".log.swap");
+	assert_int_equal(rename(path_of(f, 3, ".log"), swap_path), 0);
+	assert_int_equal(truncate(swap_path, 2 * batch_bytes), 0);
+	assert_damaged_from(f, -1);
+}
+
 static void test_truncation_is_no_damage(void **state)
 {
 	struct fixture *f = *state;
@@ -158,6 +171,16 @@ static void test_truncation_is_no_damage(void **state)
 	assert_int_equal(log_roll(f->log, NULL), 0);
 	crash(f);
 	assert_damaged_from(f, -1);
+}
+
+static void test_a_removed_segment_is_damage_after_a_truncation(void **state)
+{
+	struct fixture *f = *state;
+
+	assert_int_equal(log_truncate_to(f->log, 10, NULL), 0);
+	crash(f);
+	remove_segment(f, 3);
+	assert_damaged_from(f, 3);
 }
 
 static void test_a_torn_inventory_is_ignored_and_rewritten(void **state)
@@ -187,7 +210,9 @@ int main(void)
 		ONE(test_a_removed_segment_after_an_empty_one_is_damage),
 		ONE(test_a_segment_cut_between_batches_is_damage),
 		ONE(test_compaction_is_no_damage),
+		ONE(test_a_swap_completed_at_startup_is_no_damage),
 		ONE(test_truncation_is_no_damage),
+		ONE(test_a_removed_segment_is_damage_after_a_truncation),
 		ONE(test_a_torn_inventory_is_ignored_and_rewritten),
 	};
 
