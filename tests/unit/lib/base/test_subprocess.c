@@ -306,7 +306,7 @@ static void assert_signalled_at_parents_death(const struct subprocess_user *user
 	const struct subprocess_options options = {
 		SHELL("trap 'echo signalled; kill -9 $!; exit' TERM;"
 		      "sleep 1000 >&- 2>&- & echo ready; wait"),
-		.stdio = {SUBPROCESS_NULL, STDOUT_FILENO, STDERR_FILENO},
+		.stdio = {SUBPROCESS_NULL, STDOUT_FILENO, SUBPROCESS_NULL},
 		.user = user,
 		.parent_death_signal = SIGTERM,
 	};
@@ -340,14 +340,19 @@ static void a_child_is_signalled_when_its_parent_dies(void **state UNUSED)
 static void the_user_is_changed(void **state UNUSED)
 {
 	const struct subprocess_user user = {65534, 65533};
+	/* In a coverage build, gcov complains on stderr that this user cannot write its files. */
+	const struct subprocess_options ids = {
+		SHELL("id -u; id -G"),
+		.stdio = {SUBPROCESS_NULL, SUBPROCESS_PIPE, SUBPROCESS_NULL},
+		.user = &user,
+	};
 	struct subprocess child;
 
 	/* Not root, or root of a user namespace without these ids. */
 	if (subprocess_start(&child, OPTIONS(SHELL("true"), .user = &user), NULL) < 0)
 		skip();
 	assert_int_equal(subprocess_wait(child.pid, NULL), 0);
-	assert_string_equal(output_of(OPTIONS(SHELL("id -u; id -G"), CAPTURED, .user = &user)),
-			    "65534\n65533\n");
+	assert_string_equal(output_of(&ids), "65534\n65533\n");
 	assert_signalled_at_parents_death(&user);
 }
 
