@@ -51,7 +51,8 @@ use_tools()
 	# A history file or defaults of the person who runs the tests must not change their outcome.
 	export HOME=$BATS_FILE_TMPDIR KAVKA_CACHE
 	unset KAFKA_OPTS EXTRA_ARGS XDG_CONFIG_HOME
-	export BATS_TEST_TIMEOUT=${TEST_TIMEOUT_S:-120}
+	# Only ends a test that hangs. Some start hundreds of processes, or several JVMs.
+	export BATS_TEST_TIMEOUT=${TEST_TIMEOUT_S:-600}
 }
 
 # improvement: the test is of something Apache's tools do not do; listed in README.md.

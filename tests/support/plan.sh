@@ -188,8 +188,6 @@ clients_lane()
 apache_lane()
 {
 	local apache_tools apache_broker directories=() releases=()
-	# Some tests start a JVM broker several times.
-	local -x TEST_TIMEOUT_S=600
 
 	# Files where the broker determines the output; Java's clients are in the interop suite.
 	apache_tools=(tests/cli/{api-versions,delete-records,offsets}.bats)
@@ -282,8 +280,6 @@ sanitized()
 	local files unit=() short=() reports=$top_dir/build/logs/$1-report
 	local checked=(tests/support/no-reports "$reports" "$isolate")
 	local -x KAVKA_BIN=$top_dir/build/$1/kavka
-	# Some tests start hundreds of processes, and a sanitizer slows down each start.
-	local -x TEST_TIMEOUT_S=600
 	local -x ASAN_OPTIONS=$ASAN_OPTIONS:log_path=$reports
 	local -x UBSAN_OPTIONS=$UBSAN_OPTIONS:log_path=$reports
 	local -x TSAN_OPTIONS=halt_on_error=0:exitcode=99:second_deadlock_stack=1:log_path=$reports

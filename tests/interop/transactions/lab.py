@@ -296,7 +296,7 @@ class Test:
         }
         try:
             for c in clients:
-                begun = within(60, lambda c=c: read(self.bootstrap, c), 0.2)
+                begun = within(300, lambda c=c: read(self.bootstrap, c), 0.2)
                 if not self.check(begun, f"{c}: works", self.open()):
                     return
             chance = random.Random(self.options.seed)
