@@ -726,6 +726,9 @@ static void check_lost_metadata(struct sim *s)
 	sim_node_start(first);
 	await_uploads(t, &status);
 	read_from(t, ROUND_RECORDS);
+	/* The deletion may kill a node, and another unclean election would leak the new copies. */
+	for (begin(t); moved_partition(metadata)->isr.count < 2;)
+		wait_for(t, "the second replica of the metadata");
 	check_delete_topic(t);
 }
 
