@@ -10,7 +10,6 @@ setup_file()
 
 teardown_file()
 {
-	[ -z "${MEMBER:-}" ] || kill "$MEMBER"
 	suite_stop
 }
 
@@ -22,7 +21,9 @@ setup()
 
 teardown()
 {
-	[ -z "$MEMBER" ] || { kill "$MEMBER" && kill -CONT "$MEMBER"; } 2>/dev/null || true
+	[ -n "$MEMBER" ] && { kill "$MEMBER" && kill -CONT "$MEMBER"; } 2>/dev/null || return 0
+	# kcat can hang while it leaves its group, and would outlive the broker.
+	wait_for 30 eval '! kill -0 "$MEMBER"' || kill -KILL "$MEMBER" || true
 }
 
 # A topic of 10 records, 7 of them read by a group of the same name, which is empty now.
