@@ -173,7 +173,8 @@ is_unmarked()
 	start_broker --listen "$BROKER" --data "$PWD/data"
 	"$KAVKA_BIN" topics -b "$BROKER" --create --topic "$T" --partitions 5000
 	stopped TERM
-	ls data/__cluster_metadata-0/*[1-9]*-0000000001.checkpoint
+	# In any epoch: during a slow stop, the only voter elects itself again.
+	ls data/__cluster_metadata-0/*[1-9]*-*.checkpoint
 	start_broker --listen "$BROKER" --data "$PWD/data"
 	[ "$("$KAVKA_BIN" topics -b "$BROKER" --describe --topic "$T" | grep -c 'Leader: 1')" -eq 5000 ]
 	# kcat needs many seconds of CPU time to consume from all partitions.
