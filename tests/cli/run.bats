@@ -133,6 +133,7 @@ await_waiter()
 }
 
 @test "run: --port and --first-node-id hold for clients and for the lab's subcommands" {
+	needs_linux "network faults"
 	within '
 		echo "$KAFKA_BOOTSTRAP_SERVERS"
 		kavka run --port "$PORT" -- echo started || kavka lab restart 1001' --port "$PORT" --first-node-id 1001

@@ -398,6 +398,7 @@ looks()
 }
 
 @test "web: in a lab's cuts, clients have the id 0 unless a node has it" {
+	needs_linux "network faults"
 	local first expected=('{"node":0,"from":[-1],"clients":-1}' '{"node":1,"from":[0]}')
 
 	for first in 0 1; do
