@@ -77,8 +77,10 @@ is_listening()
 	[[ "$(got "$T" -f '%k %s')" == "kavka-doctor written by kavka doctor at "* ]]
 	run --separate-stderr doctor "$BROKER" --json
 	expect 0
-	run jq -es 'map(select(.status == "OK") | .check) | contains(["tcp", "protocol", "controller", "partitions", "disk"])' <<<"$output"
-	expect 0
+	# The disk is the machine's, and may be full enough for a warning.
+	jq -es 'map(select(.status == "OK" or .check == "disk") | .check) |
+		contains(["tcp", "protocol", "controller", "partitions", "disk"])' <<<"$output" ||
+		{ show; return 1; }
 }
 
 @test "doctor: no server: a closed port, an unknown name, no address" {
