@@ -37,7 +37,9 @@ static void *refresh_run(void *ctx)
 	struct refresh *r = ctx;
 
 	for (int64_t wait_ms = r->first_ms; refresh_wait(r, wait_ms, false);) {
-		wait_ms = MAX(r->run(r) - REST_MS, 0);
+		int64_t next_ms = r->run(r);
+
+		wait_ms = MAX(next_ms - REST_MS, 0);
 		if (!refresh_wait(r, REST_MS, true))
 			break;
 	}

@@ -270,8 +270,9 @@ static int64_t rate_note_listener(struct conn_quotas *q, const struct listener_q
 {
 	const char *all = q->is_controllers ? "all controller listeners" : "all broker listeners";
 	int64_t wait_ms = rate_note(q, l->name, l->rate_max, amount);
+	int64_t all_wait_ms = is_protected(q, l) ? 0 : rate_note(q, all, q->rate_max, amount);
 
-	return is_protected(q, l) ? wait_ms : MAX(wait_ms, rate_note(q, all, q->rate_max, amount));
+	return MAX(wait_ms, all_wait_ms);
 }
 
 /* ---- One connection -------------------------------------------------------------------------- */

@@ -63,10 +63,11 @@ void request_note_quotas(struct server_request *sr)
 		sr->throttle_ms =
 			quotas_note(quotas, &quota, request_quota_bytes(sr, quota.kind), now_ms);
 	if (!r->no_response &&
-	    quota_find(r->shard->image, user, r->client_id, QUOTA_REQUEST, &quota))
-		sr->throttle_ms =
-			MAX(sr->throttle_ms,
-			    quotas_note(quotas, &quota, (double)r->times.work_us, now_ms));
+	    quota_find(r->shard->image, user, r->client_id, QUOTA_REQUEST, &quota)) {
+		int64_t request_ms = quotas_note(quotas, &quota, (double)r->times.work_us, now_ms);
+
+		sr->throttle_ms = MAX(sr->throttle_ms, request_ms);
+	}
 	if (sr->throttle_ms <= 0 || r->no_response)
 		return;
 	told_ms = message_field(r->api->response, r->response, "ThrottleTimeMs");
