@@ -29,38 +29,83 @@ static void expire_directory(struct env *env, const char *path)
 	env->ops->close(env, fd);
 }
 
-void log_discard_replacement(struct log *copy)
+/* If this fails, the next start discards a future log, and a stray one is left to the operator. */
+static void discard_sibling(const struct log *log, const char *path)
 {
-	struct env *env = log_env(copy);
-	char *doomed_path = sibling_path(copy, "delete");
+	struct env *env = log_env(log);
+	char *doomed_path = sibling_path(log, "delete");
 
-	if (env->ops->rename(env, copy->path, doomed_path) == 0) /* or else the next start does */
+	if (env->ops->rename(env, path, doomed_path) == 0)
 		expire_directory(env, doomed_path);
 	free(doomed_path);
+}
+
+void log_discard_copy(struct log *copy)
+{
+	discard_sibling(copy, copy->path);
 	log_abandon(copy);
 }
 
-int log_open_replacement(struct log **out, struct log *log, struct err *err)
+/* An empty log beside `log`, if `size_bytes` would fit beside the disk reserve. */
+static int open_sibling(struct log **out, struct log *log, const char *suffix, int64_t size_bytes,
+			struct err *err)
 {
 	struct log_options options = LOG_OPTIONS_DEFAULT;
 	char *path;
-	int rc = disk_reserve_claim(log_active(log), DISK_USE_RECORDS, (size_t)log->size_bytes);
+	int rc = disk_reserve_claim(log_active(log), DISK_USE_RECORDS, (size_t)size_bytes);
 
 	if (rc < 0)
 		return log_error(log, rc, err, "reserving space for a copy");
-	disk_reserve_release((size_t)log->size_bytes);
+	disk_reserve_release((size_t)size_bytes);
 	options.topic_id = log->topic_id;
 	options.failed = log->failed;
 	options.synced = log->synced;
 	options.ctx = log->ctx;
-	path = sibling_path(log, "future");
+	path = sibling_path(log, suffix);
 	rc = log_open(out, log->pool, path, log->config, &options, err);
+	if (rc < 0)
+		discard_sibling(log, path);
 	free(path);
+	return rc;
+}
+
+/* About how many bytes the records from `offset` on take. */
+static int64_t size_from(struct log *log, int64_t offset)
+{
+	size_t first = (size_t)MAX(log_segment_index(log, offset), 0);
+	int64_t size_bytes = 0, pos;
+	struct batch b;
+
+	for (size_t i = first; i < log->segment_count; i++)
+		size_bytes += log->segments[i]->size_bytes;
+	if (segment_find(log->segments[first], offset, &pos, &b, NULL) == 1)
+		size_bytes -= pos;
+	return size_bytes;
+}
+
+int log_open_stray(struct log **out, struct log *log, int64_t offset, struct err *err)
+{
+	int rc = open_sibling(out, log, "stray", size_from(log, offset), err);
+
+	if (rc < 0)
+		return rc;
+	rc = log_truncate_fully(*out, offset, err);
+	if (rc < 0) {
+		log_discard_copy(*out);
+		*out = NULL;
+	}
+	return rc;
+}
+
+int log_open_replacement(struct log **out, struct log *log, struct err *err)
+{
+	int rc = open_sibling(out, log, "future", log->size_bytes, err);
+
 	if (rc < 0)
 		return rc;
 	rc = log_restart_like(*out, log, err);
 	if (rc < 0) {
-		log_discard_replacement(*out);
+		log_discard_copy(*out);
 		*out = NULL;
 		return rc;
 	}

@@ -1,4 +1,5 @@
-/* Replacing a log by a copy that was built beside it, as a future log in the same log directory.
+/* Copies of a log in the same log directory: a future log that replaces it, or a stray one that
+ * keeps records which it is about to lose.
  *
  * The swap renames the log's directory to -delete, then the copy's to the plain name. After a crash
  * before the first rename, the next start discards the copy; between the two, it promotes the copy.
@@ -15,8 +16,10 @@
  * offset of a compacted `log`, as its checkpoint will not apply to the copy. -ENOSPC: a copy of the
  * same size would not fit beside the disk reserve. */
 MUST_USE int log_open_replacement(struct log **out, struct log *log, struct err *err);
+/* The same for a stray copy of the records from `offset` on. */
+MUST_USE int log_open_stray(struct log **out, struct log *log, int64_t offset, struct err *err);
 /* Frees an unfinished copy, and has its directory removed. */
-void log_discard_replacement(struct log *copy);
+void log_discard_copy(struct log *copy);
 /* Whether the swap may happen now. If not, starts what is missing: call it again shortly. The copy
  * must be flushed up to `flushed_offset`, and as far as `log` is. So that it can catch up, this may
  * pause the flushes of `log`: resume them once the copy is not syncing. */

@@ -126,6 +126,15 @@ void follow_delay(struct partition *p)
 	follow_touch(p);
 }
 
+void partition_resume_fetching(struct partition *p)
+{
+	assert(p->follow->state == FOLLOW_AWAITS_REMOTE || p->follow->state == FOLLOW_SALVAGES);
+	p->follow->state = FOLLOW_FETCHES;
+	p->follow->fetcher->has_news = true;
+	follow_touch(p);
+	fetchers_apply(p->set);
+}
+
 void follow_stop(struct partition *p)
 {
 	struct follow *w = p->follow;
@@ -186,6 +195,7 @@ static void follow_start(struct partition *p)
 	w->delayed_until_ms = 0;
 	w->failure_count = 0;
 	w->lag = -1;
+	w->is_salvaged = false;
 	f->has_news = true;
 	follow_touch(p);
 	follow_check_epochs(p);

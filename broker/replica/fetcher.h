@@ -8,7 +8,8 @@
  *	records			are appended byte for byte; high watermark and log start follow the
  *				leader's
  *	a diverging epoch	the log is cut where the two histories part (never at the high
- *				watermark: what a leader acknowledged may lie above ours)
+ *				watermark: what a leader acknowledged may lie above ours); committed
+ *				records are saved first (salvage.h)
  *	OFFSET_OUT_OF_RANGE	the leader is asked where its log ends (a shorter one: ours is cut)
  *				and starts (a later one: ours starts anew there)
  *	OFFSET_MOVED_TO_TIERED_STORAGE

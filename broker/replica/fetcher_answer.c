@@ -3,6 +3,7 @@
 #include "base/say.h"
 #include "replica/fetcher.h"
 #include "replica/rebuild.h"
+#include "replica/salvage.h"
 #include "replica/withdrawal.h"
 #include "wire/codec.h"
 
@@ -73,6 +74,8 @@ int follow_truncate(struct partition *p, int64_t offset, struct err *err)
 	rc = log_truncate_to(p->log, offset, err);
 	if (rc == E_CORRUPT)
 		rc = follow_truncate_damaged(p, offset, err);
+	if (rc == 0)
+		p->follow->is_salvaged = false;
 	if (rc < 0 || !p->future || log_end_offset(p->future) <= log_end_offset(p->log))
 		return rc;
 	rc = log_truncate_to(p->future, log_end_offset(p->log), err);
@@ -100,6 +103,8 @@ static void follow_diverged(struct partition *p, int32_t leader_epoch, int64_t l
 		to = MIN(MIN(own_end_offset, leader_end_offset), end_offset);
 	else
 		to = MIN(own_end_offset, end_offset);
+	if (salvage_defers_truncation(p, to))
+		return;
 	if (to < end_offset)
 		say_info("%.*s-%d: diverges from broker %d: its epoch %d ends at %" PRId64
 			 ", ours ends at %" PRId64 "; truncating to %" PRId64,
@@ -284,6 +289,8 @@ static void follow_learns_end(struct partition *p, int64_t leader_end_offset)
 		p->follow->state = FOLLOW_ASKS_START;
 		return;
 	}
+	if (salvage_defers_truncation(p, leader_end_offset))
+		return;
 	say_warn("%.*s-%d: the leader's log ends at %" PRId64 ", ours at %" PRId64 ": truncating",
 		 STR(p->topic), p->index, leader_end_offset, end_offset);
 	p->follow->state = FOLLOW_FETCHES;

@@ -364,8 +364,8 @@ int found_scan(struct replica_set *set, const struct image *image, struct err *s
 		if (shortage->code)
 			return shortage->code;
 		if (scan.stray_count > 0 && set->options.sweeps_dirs)
-			say_warn("%s: stray directories (*-stray): %u. They are not assigned to "
-				 "this node: remove them if their records are not needed",
+			say_warn("%s: stray directories (*-stray): %u. Their records are not "
+				 "served: remove them if those are not needed",
 				 set->dirs[scan.dir].log_dir->path, scan.stray_count);
 	}
 	scan_end_moves(&scan);

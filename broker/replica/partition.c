@@ -40,6 +40,7 @@ void partition_free(struct partition *p)
 	assert(list_empty(&p->fetch_waiters));
 	assert(!p->follow);
 	assert(!p->repair);
+	assert(!p->salvage);
 	list_remove(&p->woken);
 	isr_fini(&p->isr);
 	free(p->withdrawal);

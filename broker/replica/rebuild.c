@@ -133,7 +133,7 @@ void rebuild_free(struct rebuild *r)
 	if (!r)
 		return;
 	if (r->copy)
-		log_discard_replacement(r->copy);
+		log_discard_copy(r->copy);
 	if (r->copy && r->partition->log)
 		log_pause_flushes(r->partition->log, false);
 	log_reader_free(r->reader);

@@ -199,6 +199,7 @@ enum follow_state {
 	FOLLOW_ASKS_START, /* and where does it begin? */
 	FOLLOW_ASKS_LOCAL_START, /* the records at its offset are only in remote storage */
 	FOLLOW_AWAITS_REMOTE,    /* broker/remote is to call partition_restart_after_remote() */
+	FOLLOW_SALVAGES,         /* salvage.h */
 	FOLLOW_FAILED,     /* not fetched until there is a new leader epoch */
 };
 
@@ -211,6 +212,8 @@ struct follow {
 	unsigned failure_count;   /* in a row */
 	int64_t lag;              /* offsets below the leader's high watermark; -1: not known */
 	int64_t leader_local_start_offset; /* FOLLOW_AWAITS_REMOTE */
+	int64_t salvage_offset;            /* salvage.h: the records from there on */
+	bool is_salvaged;                  /* have a copy, and are not truncated yet */
 	/* what the last request with it said, which the leader's session remembers */
 	bool is_asked;
 	int64_t asked_offset, asked_log_start_offset, asked_high_watermark;
@@ -256,6 +259,7 @@ struct partition {
 	struct log *log;          /* NULL when offline */
 	struct withdrawal *withdrawal; /* withdrawal.h; NULL: nothing is wrong */
 	struct repair *repair;         /* repair.h; NULL: neither damaged nor stale */
+	struct salvage *salvage;       /* salvage.h; NULL: no copy is being made */
 	/* rebuild.h: the last append to a compacted log as it was opened; -1 once it is current */
 	int64_t found_append_ms;
 	bool is_stale;
@@ -485,7 +489,7 @@ void partition_note_damaged_segment(struct partition *p, int64_t base_offset);
 MUST_USE int partition_restart_after_remote(struct partition *p, int64_t offset,
 					    struct slice snapshot, struct slice epochs,
 					    struct err *err);
-/* The same follower asks its leader again what it needs. */
+/* A follower in FOLLOW_AWAITS_REMOTE or FOLLOW_SALVAGES asks its leader again what it needs. */
 void partition_resume_fetching(struct partition *p);
 struct replica_throttles *replica_set_throttles(struct replica_set *set);
 /* Borrows the last one that was applied. */

@@ -5,6 +5,7 @@
 #include "replica/fetcher.h"
 #include "replica/found.h"
 #include "replica/repair.h"
+#include "replica/salvage.h"
 #include "replica/scrubbing.h"
 #include "replica/withdrawal.h"
 
@@ -148,6 +149,7 @@ void replica_set_add(struct replica_set *set, struct partition *p)
 void replica_set_remove(struct replica_set *set, struct partition *p)
 {
 	repair_stop(p);
+	salvage_stop(p);
 	map_remove(&set->partitions, &p->by_id);
 	list_remove(&p->link);
 	list_remove(&p->woken);
@@ -389,6 +391,12 @@ static void trim_start(struct replica_set *set)
 	set_job_start(xcalloc(1, sizeof(struct set_job)), set, trim_run, trim_done);
 }
 
+/* Of two waits; -1 is never. */
+static int64_t sooner_ms(int64_t a, int64_t b)
+{
+	return a < 0 || (b >= 0 && b < a) ? b : a;
+}
+
 /* Looks at every partition, and sets when that is to be done again. What moves to another directory
  * does a step with each tick. The milliseconds until the next tick. */
 static int64_t replica_set_walk(struct replica_set *set, int64_t now_ms, bool checks_isr)
@@ -397,7 +405,7 @@ static int64_t replica_set_walk(struct replica_set *set, int64_t now_ms, bool ch
 
 	set->walk_at_ms = INT64_MAX;
 	REPLICA_SET_FOREACH (set, p) {
-		int64_t move_ms, retry_ms, repair_ms;
+		int64_t move_ms, retry_ms;
 
 		/* Its flush may yet find that the disk has failed. */
 		if (p->dead_log && !(partition_is_closed(p) && log_is_busy(p->dead_log)))
@@ -410,9 +418,8 @@ static int64_t replica_set_walk(struct replica_set *set, int64_t now_ms, bool ch
 			set->walk_at_ms = 0;
 		}
 		retry_ms = withdrawal_tick(p, now_ms);
-		repair_ms = repair_tick(p, now_ms);
-		if (repair_ms >= 0 && (retry_ms < 0 || repair_ms < retry_ms))
-			retry_ms = repair_ms;
+		retry_ms = sooner_ms(retry_ms, repair_tick(p, now_ms));
+		retry_ms = sooner_ms(retry_ms, salvage_tick(p, now_ms));
 		if (retry_ms >= 0) {
 			wait_ms = MIN(wait_ms, retry_ms);
 			set->walk_at_ms = MIN(set->walk_at_ms, now_ms + retry_ms);
@@ -449,18 +456,18 @@ int64_t replica_set_tick(struct replica_set *set)
 	if (replica_set_is_opening(set))
 		wait_ms = replica_set_open_more(set);
 	if (checks_isr || now_ms >= set->walk_at_ms)
-		wait_ms = MIN(wait_ms, replica_set_walk(set, now_ms, checks_isr));
+		wait_ms = sooner_ms(wait_ms, replica_set_walk(set, now_ms, checks_isr));
 	else
 		wait_ms = MIN(wait_ms, set->walk_at_ms - now_ms);
 	if (checks_isr) {
 		set->isr_check_at_ms = now_ms + MAX(lag_max_ms / 2, 1);
 		set->isr_check_waited = false;
 	}
-	wait_ms = MIN(wait_ms, replica_set_clean(set, now_ms));
+	wait_ms = sooner_ms(wait_ms, replica_set_clean(set, now_ms));
 	log_pool_tick(set->pool);
 	removal_retry(set, now_ms);
 	if (set->options.sweeps_dirs)
-		wait_ms = MIN(wait_ms, removal_sweep(set, now_ms));
+		wait_ms = sooner_ms(wait_ms, removal_sweep(set, now_ms));
 	scrub_ms = scrubber_tick(set->scrubber);
 	wait_ms = MIN(wait_ms, scrub_ms);
 	if (set->changed_count >= TRIM_PARTITIONS && !replica_set_is_opening(set) &&
@@ -515,6 +522,7 @@ static int partition_close(struct partition *p)
 
 	replica_set_free_dead(p);
 	repair_stop(p);
+	salvage_stop(p);
 	partition_leave_move(p);
 	if (!log)
 		return partition_is_closed(p) && p->withdrawal->options.was_clean ? 0 : E_OFFLINE;

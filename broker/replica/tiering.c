@@ -125,15 +125,6 @@ void partition_note_damaged_segment(struct partition *p, int64_t base_offset)
 	replica_set_leave(p->set);
 }
 
-void partition_resume_fetching(struct partition *p)
-{
-	assert(p->follow->state == FOLLOW_AWAITS_REMOTE);
-	p->follow->state = FOLLOW_FETCHES;
-	p->follow->fetcher->has_news = true;
-	follow_touch(p);
-	fetchers_apply(p->set);
-}
-
 int partition_restart_after_remote(struct partition *p, int64_t offset, struct slice snapshot,
 				   struct slice epochs, struct err *err)
 {

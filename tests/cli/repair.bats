@@ -201,6 +201,33 @@ has_rebuilt()
 	[ "$(records)" = a ]
 }
 
+@test "repair: what an undetected snapshot lacks is saved, and can be produced again" {
+	local lab=$XDG_STATE_HOME/kavka/labs/lab
+
+	kavka lab up 3 --controllers 1 --port 0 --direct --config kavka.shards=2
+	kavka topics create t --replica-assignment 2:3 --config min.insync.replicas=1 --wait
+	kavka producer t <<<a
+	kavka lab kill 2
+	cp -a "$lab/node-2/data" "$BATS_TEST_TMPDIR/snapshot"
+	kavka lab start 2
+	wait_for 60 isr_is 2 3
+	kavka producer t <<<b
+	kavka producer t <<<c
+	kavka lab stop 3
+	wait_for 60 isr_is 2
+	kavka lab kill 2
+	rm -r "$lab/node-2/data"
+	mv "$BATS_TEST_TMPDIR/snapshot" "$lab/node-2/data"
+	kavka lab start 2
+	kavka producer t <<<d
+	kavka lab start 3
+	wait_for 60 isr_is 2 3
+
+	[[ $(kavka lab logs 3) == *"t-0: "*"offsets 1 to 2 are saved in $lab/node-3/data/t-0."* ]]
+	kavka cat "$lab"/node-3/data/t-0.*-stray --json | kavka producer t --input json
+	[ "$(records)" = "a d b c" ]
+}
+
 @test "repair: the metrics count damage, lost offsets and repairs" {
 	[ -z "${BROKER:-}" ] || skip "needs a broker of its own"
 	METRICS=127.0.0.1:$(free_ports 1)

@@ -181,7 +181,7 @@ static void check_move_of_gap(struct world *w, bool has_record)
 	assert_int_equal(log_truncate_to(p->log, end_offset, NULL), 0);
 
 	assert_int_equal(partition_move(p, to), KERR_NONE);
-	pass_seconds(w, 2);
+	pass_seconds(w, 4);
 	assert_int_equal(p->dir, to);
 	world_stop(w, false);
 	world_start(w);

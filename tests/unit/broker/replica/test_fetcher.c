@@ -15,6 +15,7 @@
 #include "wire/codec.h"
 
 #include <fcntl.h>
+#include <glob.h>
 
 /* ---- A leader that says what the test says --------------------------------------------------- */
 
@@ -476,6 +477,7 @@ static void test_cuts_where_histories_part(void **state)
 		struct partition *p = with_history(w, &c);
 
 		print_message("%s\n", divergences[i].name);
+		p->allows_unclean_election = true; /* no salvage */
 		reply_diverged(c, divergences[i].epoch, divergences[i].end_offset);
 		assert_int_equal(partition_log_end_offset(p), divergences[i].cut_at);
 		assert_int_equal(log_latest_epoch(p->log), divergences[i].last_epoch);
@@ -957,6 +959,158 @@ static void test_diverges_inside_a_damaged_first_batch(void **state)
 	assert_false(partition_is_leader(replica_set_find(w->set, world_id(1), 0)));
 }
 
+/* ---- Salvage --------------------------------------------------------------------------------- */
+
+/* Offsets 0 to 19 in four batches, of which the first three are known to be committed. */
+static struct partition *with_committed_records(struct world *w)
+{
+	struct partition *p = orders(w, 1);
+
+	for (int64_t offset = 0; offset < 20; offset += 5)
+		reply_records(channel_to(LEADER_2), batch_at(offset, 0, 5), 15);
+	return p;
+}
+
+static void tick_for(struct world *w, int64_t ms)
+{
+	for (; ms > 0; ms -= 100) {
+		let_time_pass(w, 100);
+		replica_set_tick(w->set);
+	}
+}
+
+/* There is one stray directory, with these batches of with_committed_records(); or else none. */
+static void assert_salvaged(struct world *w, int64_t offset, int64_t end_offset)
+{
+	glob_t found = {0};
+	const char *path;
+	char *data;
+	size_t len, pos = 0;
+
+	glob(arena_printf(&w->arena, "%s/*/orders-0.*-stray", w->root), 0, NULL, &found);
+	assert_int_equal(found.gl_pathc, offset < end_offset);
+	if (offset == end_offset)
+		return;
+	path = arena_printf(&w->arena, "%s/%020d.log", found.gl_pathv[0], (int)offset);
+	assert_int_equal(env_read_file(&w->env, path, 1 << 20, &data, &len), 0);
+	for (; offset < end_offset; offset += 5) {
+		struct slice batch = batch_at(offset, 0, 5);
+
+		assert_in_range(pos + batch.len, 0, len);
+		assert_memory_equal(data + pos, batch.data, batch.len);
+		pos += batch.len;
+		slice_unref(&batch);
+	}
+	assert_int_equal(pos, len);
+	free(data);
+	globfree(&found);
+}
+
+static void test_saves_committed_records_before_truncating(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = with_committed_records(w);
+	struct channel *c = channel_to(LEADER_2);
+
+	reply_diverged(c, 0, 7); /* inside a batch */
+	assert_int_equal(partition_log_end_offset(p), 20);
+	tick_for(w, 2000);
+	assert_salvaged(w, 5, 20);
+	c = channel_to(LEADER_2);
+	assert_int_equal(asked(c)->fetch_offset, 20);
+	reply_diverged(c, 0, 7);
+	assert_int_equal(asked(c)->fetch_offset, 5);
+	tick_for(w, 1000);
+	assert_salvaged(w, 5, 20);
+}
+
+static void test_saves_what_a_shorter_leader_lacks(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = with_committed_records(w);
+
+	reply_error(channel_to(LEADER_2), KERR_OFFSET_OUT_OF_RANGE);
+	reply_offset(channel_to(LEADER_2), LIST_LATEST, 10);
+	tick_for(w, 2000);
+	assert_salvaged(w, 10, 20);
+	reply_error(channel_to(LEADER_2), KERR_OFFSET_OUT_OF_RANGE);
+	reply_offset(channel_to(LEADER_2), LIST_LATEST, 10);
+	assert_int_equal(partition_log_end_offset(p), 10);
+}
+
+static void test_does_not_save_uncommitted_records(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = with_committed_records(w);
+
+	reply_diverged(channel_to(LEADER_2), 0, 15);
+	assert_int_equal(partition_log_end_offset(p), 15);
+	tick_for(w, 1000);
+	assert_salvaged(w, 0, 0);
+}
+
+static void test_keeps_its_log_without_room_for_a_copy(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = with_committed_records(w);
+
+	world_broken = arena_printf(&w->arena, "%s/orders-0.", w->paths[p->dir]);
+	world_broken_errno = ENOSPC;
+	reply_diverged(channel_to(LEADER_2), 0, 5);
+	tick_for(w, 30000);
+	assert_int_equal(p->follow->state, FOLLOW_SALVAGES);
+	world_broken = NULL;
+	tick_for(w, 30000);
+	assert_int_equal(p->follow->state, FOLLOW_FETCHES);
+	assert_salvaged(w, 5, 20);
+}
+
+static void test_unclean_election_config_ends_a_salvage(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = with_committed_records(w);
+
+	reply_diverged(channel_to(LEADER_2), 0, 5);
+	replica_set_tick(w->set);
+	assert_non_null(p->salvage);
+	world_topic_config(w, "orders", "unclean.leader.election.enable", "true");
+	world_apply(w);
+	tick_for(w, 2000);
+	reply_diverged(channel_to(LEADER_2), 0, 5);
+	assert_int_equal(partition_log_end_offset(p), 5);
+	assert_salvaged(w, 0, 0);
+}
+
+static void test_a_new_leader_ends_a_salvage(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = with_committed_records(w);
+
+	reply_diverged(channel_to(LEADER_2), 0, 5);
+	replica_set_tick(w->set);
+	assert_non_null(p->salvage);
+	lead(w, 3);
+	tick_for(w, 1000);
+	assert_int_equal(asked(channel_to(LEADER_3))->fetch_offset, 20);
+	assert_salvaged(w, 0, 0);
+}
+
+static void test_saves_the_records_before_damage(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = with_committed_records(w);
+	int fd = open(arena_printf(&w->arena, "%s/%020d.log", log_path(p->log), 0), O_WRONLY);
+
+	assert_int_equal(pwrite(fd, "!", 1, log_size_bytes(p->log) - 2), 1);
+	close(fd);
+	reply_diverged(channel_to(LEADER_2), 0, 5);
+	tick_for(w, 2000);
+	assert_salvaged(w, 5, 15);
+	assert_int_equal(p->follow->state, FOLLOW_FETCHES);
+}
+
+/* ---- Sessions and failures ------------------------------------------------------------------- */
+
 /* A leader fills its response in the order of the request; here the first partition fills it. */
 static void test_partitions_take_turns_without_a_session(void **state)
 {
@@ -1132,6 +1286,13 @@ int main(void)
 		T(test_a_future_log_follows_a_later_log_start),
 		T(test_diverges_inside_a_damaged_batch),
 		T(test_diverges_inside_a_damaged_first_batch),
+		T(test_saves_committed_records_before_truncating),
+		T(test_saves_what_a_shorter_leader_lacks),
+		T(test_does_not_save_uncommitted_records),
+		T(test_keeps_its_log_without_room_for_a_copy),
+		T(test_unclean_election_config_ends_a_salvage),
+		T(test_a_new_leader_ends_a_salvage),
+		T(test_saves_the_records_before_damage),
 		T(test_partitions_take_turns_without_a_session),
 		T(test_a_failed_truncation_is_retried),
 		T(test_a_log_without_epochs_fetches_only_once_truncated),

@@ -1,0 +1,149 @@
+#include "replica/salvage.h"
+
+#include "base/mem.h"
+#include "base/say.h"
+#include "log/replace.h"
+
+#include <inttypes.h>
+
+/* Per shard. Each copies a piece with every tick. */
+#define SALVAGES_MAX 4
+#define AHEAD_BYTES ((size_t)4 * 1024 * 1024)
+#define STEP_MS 1
+#define QUEUED_MS 10
+#define RETRY_MS 10000
+
+struct salvage {
+	int32_t leader_epoch;
+	struct log *copy;
+	struct log_reader *reader; /* of the partition's log */
+	bool has_met_damage;       /* the copy ends there */
+};
+
+bool salvage_defers_truncation(struct partition *p, int64_t offset)
+{
+	struct follow *w = p->follow;
+
+	offset = MAX(offset, log_local_start_offset(p->log));
+	if (offset >= log_high_watermark(p->log) || p->allows_unclean_election ||
+	    (w->is_salvaged && offset >= w->salvage_offset))
+		return false;
+	w->state = FOLLOW_SALVAGES;
+	w->salvage_offset = offset;
+	w->is_salvaged = false;
+	partition_tick_soon(p);
+	return true;
+}
+
+static int salvage_start(struct partition *p, struct err *err)
+{
+	struct log *copy;
+	int rc = log_open_stray(&copy, p->log, p->follow->salvage_offset, err);
+
+	if (rc < 0)
+		return rc;
+	p->salvage = xmalloc(sizeof(*p->salvage));
+	*p->salvage = (struct salvage){.leader_epoch = p->leader_epoch,
+				       .copy = copy,
+				       .reader = log_reader_new(AHEAD_BYTES, NULL, NULL)};
+	p->set->salvage_count++;
+	return 0;
+}
+
+static void salvage_end(struct partition *p, bool keeps_copy)
+{
+	struct salvage *s = p->salvage;
+
+	if (keeps_copy)
+		log_abandon(s->copy);
+	else
+		log_discard_copy(s->copy);
+	log_reader_free(s->reader);
+	free(s);
+	p->salvage = NULL;
+	p->set->salvage_count--;
+}
+
+void salvage_stop(struct partition *p)
+{
+	if (p->salvage)
+		salvage_end(p, false);
+}
+
+/* 0 once the copy is complete and durable, LOG_SYNCING until then. */
+static int salvage_step(struct partition *p, struct err *err)
+{
+	struct salvage *s = p->salvage;
+	size_t bytes;
+	int rc;
+
+	if (s->has_met_damage || log_end_offset(s->copy) >= log_end_offset(p->log))
+		return log_checkpoint(s->copy, err);
+	if (log_reader_is_waiting(s->reader))
+		return LOG_SYNCING;
+	if (!log_has_room(s->copy))
+		return err_set(err, -ENOSPC, "the disk is nearly full");
+	rc = partition_copy_step(p, s->copy, s->reader, &bytes, err);
+	s->has_met_damage = rc == E_CORRUPT;
+	return rc == 0 || s->has_met_damage ? LOG_SYNCING : rc;
+}
+
+static void salvage_finish(struct partition *p)
+{
+	const struct log *copy = p->salvage->copy;
+	bool has_records = log_size_bytes(copy) > 0;
+
+	if (has_records)
+		say_error(
+			"%.*s-%d: the leader, broker %d, lacks committed records (after an unclean "
+			"election, a power loss or a restored snapshot): offsets %" PRId64
+			" to %" PRId64 " are saved in %s, where kavka cat can read them",
+			STR(p->topic), p->index, p->leader_id, log_start_offset(copy),
+			log_end_offset(copy) - 1, log_path(copy));
+	if (p->salvage->has_met_damage)
+		say_error("%.*s-%d: cannot save offsets from %" PRId64 " on: the log is damaged",
+			  STR(p->topic), p->index, log_end_offset(copy));
+	salvage_end(p, has_records);
+	p->follow->is_salvaged = true;
+	partition_resume_fetching(p);
+}
+
+static void salvage_fail(struct partition *p, const struct err *err, int64_t now_ms)
+{
+	say_error("%.*s-%d: not replicating until the committed records that broker %d lacks are "
+		  "saved: %s; to discard them, set unclean.leader.election.enable for the topic",
+		  STR(p->topic), p->index, p->leader_id, err_message(err));
+	salvage_stop(p);
+	p->follow->delayed_until_ms = now_ms + RETRY_MS;
+}
+
+int64_t salvage_tick(struct partition *p, int64_t now_ms)
+{
+	bool is_wanted = p->log && p->follow && p->follow->state == FOLLOW_SALVAGES;
+	struct err err = {0};
+	int rc;
+
+	if (p->salvage && (!is_wanted || p->salvage->leader_epoch != p->leader_epoch))
+		salvage_stop(p);
+	if (!is_wanted)
+		return -1;
+	if (now_ms < p->follow->delayed_until_ms)
+		return p->follow->delayed_until_ms - now_ms;
+	if (p->allows_unclean_election) {
+		salvage_stop(p);
+		partition_resume_fetching(p);
+		return -1;
+	}
+	if (!p->salvage && p->set->salvage_count == SALVAGES_MAX)
+		return QUEUED_MS;
+	rc = p->salvage ? 0 : salvage_start(p, &err);
+	if (rc == 0)
+		rc = salvage_step(p, &err);
+	if (!p->log) /* it has failed */
+		salvage_stop(p);
+	else if (rc == 0)
+		salvage_finish(p);
+	else if (rc != LOG_SYNCING)
+		salvage_fail(p, &err, now_ms);
+	return STEP_MS;
+}
