@@ -35,7 +35,7 @@ setup()
 teardown()
 {
 	[ "${#pids[@]}" -eq 0 ] || kill -KILL "${pids[@]}" 2>/dev/null || true
-	[ -z "${slow:-}" ] || "$support_dir/broker" stop "$slow"
+	[ -z "${own_broker:-}" ] || "$support_dir/broker" stop "$own_broker"
 }
 
 # from COMMAND ARGS..., to COMMAND ARGS...: on either cluster.
@@ -793,19 +793,17 @@ begin_offset()
 @test "migrate: it advises against aborting its own transaction whose commit marker is lost" {
 	local marker_bytes=78
 
-	dir=$BATS_TEST_TMPDIR/target
-	OTHER=$("$support_dir/broker" start "$dir")
+	own_broker=$BATS_TEST_TMPDIR/target
+	OTHER=$("$support_dir/broker" start "$own_broker")
 	from topics create "$T" -p 1
 	put 1 3
 	migrate
 	wait_for 60 is_same
-	"$support_dir/broker" kill "$dir"
-	find "$dir" -path "*/$T-0/*.log" -exec truncate -s "-$marker_bytes" {} +
-	"$support_dir/broker" restart "$dir"
+	"$support_dir/broker" kill "$own_broker"
+	find "$own_broker" -path "*/$T-0/*.log" -exec truncate -s "-$marker_bytes" {} +
+	"$support_dir/broker" restart "$own_broker"
 	put 4 4
-	run migrate
-	"$support_dir/broker" stop "$dir"
-	[ "$status" -eq 1 ]
+	run -1 migrate
 	[[ "$output" == *"transaction at offset 0 that has lost its commit marker; delete the topic"* ]]
 }
 
@@ -988,7 +986,7 @@ migrate_throttled()
 {
 	OTHER=$("$support_dir/broker" start "$PWD/slow" quota.window.num=2 \
 		transaction.abort.timed.out.transaction.cleanup.interval.ms=100 3>&-)
-	slow=$PWD/slow
+	own_broker=$PWD/slow
 	to configs --alter --entity-type clients --entity-default --add-config producer_byte_rate=300000
 	from topics create "$T" --partitions 1 --wait
 	seq -f '%01000g' "$1" | from producer --topic "$T" --quiet
