@@ -398,7 +398,7 @@ static int64_t sooner_ms(int64_t a, int64_t b)
 }
 
 /* Looks at every partition, and sets when that is to be done again. What moves to another directory
- * does a step with each tick. The milliseconds until the next tick. */
+ * does a step with each tick. The milliseconds until the next tick; negative if it is overdue. */
 static int64_t replica_set_walk(struct replica_set *set, int64_t now_ms, bool checks_isr)
 {
 	int64_t wait_ms = TICK_MS_MAX;
@@ -439,7 +439,7 @@ int64_t replica_set_tick(struct replica_set *set)
 	int64_t now_ms = replica_now_ms(set);
 	int64_t wait_ms = TICK_MS_MAX;
 	int64_t lag_max_ms = config_i64(set->config, CONFIG_REPLICA_LAG_TIME_MAX_MS);
-	int64_t scrub_ms;
+	int64_t walk_ms, clean_ms, sweep_ms, scrub_ms;
 	bool checks_isr;
 
 	if (set->is_closed)
@@ -456,20 +456,20 @@ int64_t replica_set_tick(struct replica_set *set)
 	if (replica_set_is_opening(set))
 		wait_ms = replica_set_open_more(set);
 	if (checks_isr || now_ms >= set->walk_at_ms)
-		wait_ms = sooner_ms(wait_ms, replica_set_walk(set, now_ms, checks_isr));
+		walk_ms = replica_set_walk(set, now_ms, checks_isr);
 	else
-		wait_ms = MIN(wait_ms, set->walk_at_ms - now_ms);
+		walk_ms = set->walk_at_ms - now_ms;
 	if (checks_isr) {
 		set->isr_check_at_ms = now_ms + MAX(lag_max_ms / 2, 1);
 		set->isr_check_waited = false;
 	}
-	wait_ms = sooner_ms(wait_ms, replica_set_clean(set, now_ms));
+	clean_ms = replica_set_clean(set, now_ms);
 	log_pool_tick(set->pool);
 	removal_retry(set, now_ms);
-	if (set->options.sweeps_dirs)
-		wait_ms = sooner_ms(wait_ms, removal_sweep(set, now_ms));
+	sweep_ms = set->options.sweeps_dirs ? removal_sweep(set, now_ms) : TICK_MS_MAX;
 	scrub_ms = scrubber_tick(set->scrubber);
-	wait_ms = MIN(wait_ms, scrub_ms);
+	wait_ms = MIN(wait_ms, MIN(walk_ms, clean_ms));
+	wait_ms = MIN(wait_ms, MIN(sweep_ms, scrub_ms));
 	if (set->changed_count >= TRIM_PARTITIONS && !replica_set_is_opening(set) &&
 	    list_empty(&set->jobs))
 		trim_start(set);

@@ -111,6 +111,20 @@ static void test_a_log_that_could_not_be_opened_is_retried(void **state)
 	assert_int_equal(w->dir_failed_count, 0);
 }
 
+/* The tick reopens the log, which then asks for a tick of its own. */
+static void test_work_that_arises_in_a_tick_is_not_delayed(void **state)
+{
+	struct world *w = *state;
+
+	disk_fill(w);
+	create(w, 1);
+	pass_seconds(w, 2);
+	world_broken = NULL;
+	world_now_ms += 10000;
+	assert_int_equal(replica_set_tick(w->set), 1);
+	assert_non_null(replica(w)->log);
+}
+
 static void test_a_closed_partition_is_deleted_with_its_topic(void **state)
 {
 	struct world *w = *state;
@@ -490,6 +504,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		ONE(test_a_log_that_could_not_be_opened_is_retried),
+		ONE(test_work_that_arises_in_a_tick_is_not_delayed),
 		ONE(test_a_closed_partition_is_deleted_with_its_topic),
 		ONE(test_a_full_leader_hands_over),
 		ONE(test_a_replica_returns_only_after_it_has_seen_its_withdrawal),
