@@ -275,6 +275,8 @@ static int rebuild_advance(struct rebuild *r, struct err *err)
 	int rc = 0;
 
 	assert(!rebuild_is_cancelled(r));
+	if (p->follow && p->follow->state == FOLLOW_SALVAGES)
+		return rebuild_wait(r, "records that the leader lacks are being saved", err);
 	/* Retention may have overtaken the copy. */
 	if (log_end_offset(r->copy) < log_local_start_offset(p->log))
 		rc = log_restart_like(r->copy, p->log, err);

@@ -12,6 +12,7 @@
 #include "log/tier.h"
 #include "replica/rebuild.h"
 #include "replica/repair.h"
+#include "replica/salvage.h"
 #include "replica/withdrawal.h"
 #include "unit/broker/replica/controlled.h"
 #include "wire/codec.h"
@@ -815,6 +816,18 @@ static void test_empty_responses_do_not_complete_a_rebuild(void **state UNUSED)
 	assert_string_equal(read_log(), "rr");
 }
 
+static void test_a_rebuild_waits_for_a_salvage(void **state UNUSED)
+{
+	assert_true(start_behind("1000"));
+	assert_true(salvage_defers_truncation(replica(self), 1));
+	(void)attempt();
+	assert_string_equal(read_log(), "rr");
+	for (int i = 0; i < 5; i++)
+		(void)attempt();
+	assert_true(replica(self)->follow->is_salvaged);
+	assert_string_equal(read_log(), "_r_rr");
+}
+
 static void test_a_recent_log_catches_up_across_a_gap(void **state UNUSED)
 {
 	assert_false(start_behind("9223372036854775807"));
@@ -1121,6 +1134,7 @@ int main(void)
 		TEST(test_without_room_for_a_copy_a_follower_keeps_its_log),
 		TEST(test_an_old_log_that_meets_a_gap_is_rebuilt),
 		TEST(test_empty_responses_do_not_complete_a_rebuild),
+		TEST(test_a_rebuild_waits_for_a_salvage),
 		TEST(test_a_recent_log_catches_up_across_a_gap),
 		TEST(test_a_peers_skipped_offsets_are_not_taken_for_compaction),
 		TEST(test_an_unreadable_block_is_repaired),
