@@ -58,7 +58,6 @@ struct replica_set {
 	bool isr_check_waited; /* the next one was put off */
 	struct list_node fetchers; /* fetcher.h */
 	struct repair_attempt *repair_attempt; /* repair.c; NULL: none is under way */
-	unsigned salvage_count;                /* salvage.c: copies under way */
 	struct replica_throttles *throttles, own_throttles;
 	/* for metrics */
 	uint64_t fetched_bytes, served_bytes, isr_shrink_count, isr_expand_count, isr_refused_count;

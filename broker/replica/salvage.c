@@ -6,7 +6,7 @@
 
 #include <inttypes.h>
 
-/* Per shard. Each copies a piece with every tick. */
+/* For each shard of the broker. Each copies a piece with every tick. */
 #define SALVAGES_MAX 4
 #define AHEAD_BYTES ((size_t)4 * 1024 * 1024)
 #define STEP_MS 1
@@ -31,8 +31,27 @@ bool salvage_defers_truncation(struct partition *p, int64_t offset)
 	w->state = FOLLOW_SALVAGES;
 	w->salvage_offset = offset;
 	w->is_salvaged = false;
+	w->failure_count = 0;
 	partition_tick_soon(p);
 	return true;
+}
+
+/* Copies that fill the disk together may fit one after the other, since each is followed by a
+ * truncation. So one that has failed waits until no other is under way. */
+static bool salvage_take_turn(const struct partition *p)
+{
+	atomic_uint *shared_count = &p->set->throttles->salvage_count;
+	unsigned count = atomic_load(shared_count);
+	unsigned count_max = SALVAGES_MAX * MAX(p->set->options.set_count, 1u);
+
+	if (p->follow->failure_count > 0)
+		count_max = 1;
+	return count < count_max && atomic_compare_exchange_strong(shared_count, &count, count + 1);
+}
+
+static void salvage_end_turn(const struct partition *p)
+{
+	atomic_fetch_sub(&p->set->throttles->salvage_count, 1);
 }
 
 static int salvage_start(struct partition *p, struct err *err)
@@ -40,13 +59,14 @@ static int salvage_start(struct partition *p, struct err *err)
 	struct log *copy;
 	int rc = log_open_stray(&copy, p->log, p->follow->salvage_offset, err);
 
-	if (rc < 0)
+	if (rc < 0) {
+		salvage_end_turn(p);
 		return rc;
+	}
 	p->salvage = xmalloc(sizeof(*p->salvage));
 	*p->salvage = (struct salvage){.leader_epoch = p->leader_epoch,
 				       .copy = copy,
 				       .reader = log_reader_new(AHEAD_BYTES, NULL, NULL)};
-	p->set->salvage_count++;
 	return 0;
 }
 
@@ -61,7 +81,7 @@ static void salvage_end(struct partition *p, bool keeps_copy)
 	log_reader_free(s->reader);
 	free(s);
 	p->salvage = NULL;
-	p->set->salvage_count--;
+	salvage_end_turn(p);
 }
 
 void salvage_stop(struct partition *p)
@@ -114,6 +134,7 @@ static void salvage_fail(struct partition *p, const struct err *err, int64_t now
 		  "saved: %s; to discard them, set unclean.leader.election.enable for the topic",
 		  STR(p->topic), p->index, p->leader_id, err_message(err));
 	salvage_stop(p);
+	p->follow->failure_count++;
 	p->follow->delayed_until_ms = now_ms + RETRY_MS;
 }
 
@@ -134,7 +155,7 @@ int64_t salvage_tick(struct partition *p, int64_t now_ms)
 		partition_resume_fetching(p);
 		return -1;
 	}
-	if (!p->salvage && p->set->salvage_count == SALVAGES_MAX)
+	if (!p->salvage && !salvage_take_turn(p))
 		return QUEUED_MS;
 	rc = p->salvage ? 0 : salvage_start(p, &err);
 	if (rc == 0)

@@ -32,6 +32,7 @@ struct replica_throttles {
 	struct throttle remote_copy;  /* remote.log.manager.copy.max.bytes.per.second */
 	struct throttle remote_fetch; /* remote.log.manager.fetch.max.bytes.per.second */
 	struct cleaning_turns cleaning;
+	atomic_uint salvage_count; /* salvage.c: copies under way */
 };
 
 /* Microseconds until what was sent is paid for; 0: more may be sent. */

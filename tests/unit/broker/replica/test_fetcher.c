@@ -10,6 +10,7 @@
 #define WORLD_HAS_CHANNELS
 #include "base/budget.h"
 #include "replica/fetcher.h"
+#include "replica/salvage.h"
 #include "replica/withdrawal.h"
 #include "unit/broker/replica/world.h"
 #include "wire/codec.h"
@@ -1065,6 +1066,37 @@ static void test_keeps_its_log_without_room_for_a_copy(void **state)
 	assert_salvaged(w, 5, 20);
 }
 
+/* Copies that fit only one at a time would otherwise fill the disk and fail together forever. */
+static void test_failed_copies_are_retried_one_at_a_time(void **state)
+{
+	struct world *w = *state;
+	struct partition *both[2] = {orders(w, 2), replica_set_find(w->set, world_id(1), 1)};
+
+	for (int i = 0; i < 2; i++) {
+		struct slice batch = batch_at(0, 0, 5);
+		struct log_append_info info;
+
+		assert_int_equal(log_append_follower(both[i]->log, (uint8_t *)(uintptr_t)batch.data,
+						     batch.len, 0, &info, NULL),
+				 0);
+		slice_unref(&batch);
+		log_set_high_watermark(both[i]->log, 5);
+		assert_true(salvage_defers_truncation(both[i], 0));
+	}
+	replica_set_tick(w->set);
+	assert_true(both[0]->salvage && both[1]->salvage);
+	world_broken = w->root;
+	world_broken_errno = ENOSPC;
+	tick_for(w, 100);
+	assert_false(both[0]->salvage || both[1]->salvage);
+	world_broken = NULL;
+	for (int i = 0; i < 150; i++) {
+		tick_for(w, 100);
+		assert_false(both[0]->salvage && both[1]->salvage);
+	}
+	assert_true(both[0]->follow->is_salvaged && both[1]->follow->is_salvaged);
+}
+
 static void test_unclean_election_config_ends_a_salvage(void **state)
 {
 	struct world *w = *state;
@@ -1290,6 +1322,7 @@ int main(void)
 		T(test_saves_what_a_shorter_leader_lacks),
 		T(test_does_not_save_uncommitted_records),
 		T(test_keeps_its_log_without_room_for_a_copy),
+		T(test_failed_copies_are_retried_one_at_a_time),
 		T(test_unclean_election_config_ends_a_salvage),
 		T(test_a_new_leader_ends_a_salvage),
 		T(test_saves_the_records_before_damage),
