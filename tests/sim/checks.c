@@ -5,6 +5,7 @@
 #include "log/log.h"
 #include "raft/recovery.h"
 #include "replica/replica_int.h"
+#include "replica/withdrawal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -39,6 +40,11 @@ struct key {
 	struct life *life[SIM_NODES_MAX];
 	int32_t epoch[SIM_NODES_MAX];
 	int64_t high_watermark[SIM_NODES_MAX];
+	struct {
+		struct life *life;
+		int32_t leader_epoch;
+		int64_t end_offset; /* the committed records below it have no copy */
+	} unsalvaged[SIM_NODES_MAX];
 };
 
 struct checks {
@@ -188,6 +194,31 @@ static void check_in_sync(struct sim *s, const struct partition *leader, int64_t
 	}
 }
 
+/* A follower truncates no committed record without a copy, and needs one only after a loss. Or if
+ * its leader does not know a leader epoch, because compaction had removed all of its records. */
+static void check_salvage(struct life *l, const struct partition *p, struct key *key)
+{
+	struct sim *s = l->node->sim;
+	unsigned node = l->node->index;
+	int64_t end_offset = partition_high_watermark(p);
+	bool may_salvage = s->power == POWER_ANY || p->is_compacted || str_is(p->topic, KEYS_TOPIC);
+
+	if (p->follow && p->follow->state == FOLLOW_SALVAGES && !may_salvage)
+		sim_fail(s, "node %u, %.*s-%d: a salvage, although no record was lost", node + 1,
+			 STR(p->topic), p->index);
+	if (key->unsalvaged[node].life == l &&
+	    key->unsalvaged[node].leader_epoch == p->leader_epoch &&
+	    partition_log_end_offset(p) < key->unsalvaged[node].end_offset &&
+	    !partition_is_incomplete(p))
+		sim_fail(s, "node %u, %.*s-%d: committed records were truncated without a copy",
+			 node + 1, STR(p->topic), p->index);
+	if (p->follow && p->follow->is_salvaged)
+		end_offset = 0;
+	key->unsalvaged[node].life = l;
+	key->unsalvaged[node].leader_epoch = p->leader_epoch;
+	key->unsalvaged[node].end_offset = end_offset;
+}
+
 static void check_replica(struct life *l, const struct partition *p)
 {
 	struct sim *s = l->node->sim;
@@ -198,6 +229,7 @@ static void check_replica(struct life *l, const struct partition *p)
 	if (high_watermark > partition_log_end_offset(p))
 		sim_fail(s, "node %u, %.*s-%d: the high watermark is above the log end", node + 1,
 			 STR(p->topic), p->index);
+	check_salvage(l, p, key);
 	if (p->role != PARTITION_LEADER) {
 		key->life[node] = NULL;
 		return;

@@ -12,7 +12,8 @@
  * acknowledged changes hold. In the end a dead broker is fenced within 30 seconds, and within
  * three minutes the group is stable and caught up. A deposed group coordinator that has not
  * learned of its successor responds from its old state, as Apache Kafka's does; the clients
- * disregard those offsets and heartbeats.
+ * disregard those offsets and heartbeats. A follower saves committed records before it truncates
+ * them.
  *
  * Seeds vary in combined or separate controllers, one or two shards, and eligible leader
  * replicas (on, off or toggled). Some use metadata version 3.6, which does not record a
