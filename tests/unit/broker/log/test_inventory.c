@@ -173,6 +173,18 @@ static void test_truncation_is_no_damage(void **state)
 	assert_damaged_from(f, -1);
 }
 
+/* The process dies while the truncation deletes its segments. */
+static void test_an_interrupted_truncation_leaves_no_inventory(void **state)
+{
+	struct fixture *f = *state;
+
+	assert_int_equal(access(path_of(f, INT64_MAX, ".index.deleted"), F_OK), 0);
+	assert_int_equal(log_segments_drop(f->log, 2, f->log->segment_count - 2, false, NULL), 0);
+	assert_int_equal(access(path_of(f, INT64_MAX, ".index.deleted"), F_OK), -1);
+	crash(f);
+	assert_damaged_from(f, -1);
+}
+
 static void test_a_removed_segment_is_damage_after_a_truncation(void **state)
 {
 	struct fixture *f = *state;
@@ -212,6 +224,7 @@ int main(void)
 		ONE(test_compaction_is_no_damage),
 		ONE(test_a_swap_completed_at_startup_is_no_damage),
 		ONE(test_truncation_is_no_damage),
+		ONE(test_an_interrupted_truncation_leaves_no_inventory),
 		ONE(test_a_removed_segment_is_damage_after_a_truncation),
 		ONE(test_a_torn_inventory_is_ignored_and_rewritten),
 	};

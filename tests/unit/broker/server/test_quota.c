@@ -7,6 +7,7 @@
 #include "metadata/delta.h"
 #include "request/quotas.h"
 #include "server/server_int.h"
+#include "server/server_request.h"
 #include "wire/codec.h"
 #include "wire/header.h"
 
@@ -159,10 +160,65 @@ static void test_throttled_connection_is_not_read(void **state)
 	}
 }
 
+/* A sample outlasts the test, so nothing that was charged expires. */
+static void use_long_samples(void)
+{
+	quotas_free(server.broker.quotas);
+	server.broker.quotas = quotas_new(11, 3600 * 1000);
+}
+
+/* Whether nothing remains charged to the quota after a refund of `amount`. */
+static bool is_covered_by(struct quota quota, double amount)
+{
+	quota.limit = 0;
+	return quotas_note(server.broker.quotas, &quota, -amount, clock_mono_ms()) == 0;
+}
+
+static void test_a_throttled_request_is_charged_once(void **state UNUSED)
+{
+	struct api_versions_response response = {0};
+	struct server_request sr = {.r = {.shard = &shard.shard,
+					  .api = api_by_key(API_API_VERSIONS),
+					  .principal = "User:alice",
+					  .client_id = STR_LIT("slow"),
+					  .response = &response,
+					  .times.work_us = 1000000}};
+	struct quota quota;
+
+	use_long_samples();
+	request_note_quotas(&sr);
+	assert_true(response.throttle_time_ms > 0);
+	assert_true(quota_find(shard.shard.image, STR_LIT("alice"), STR_LIT("slow"), QUOTA_REQUEST,
+			       &quota));
+	assert_true(is_covered_by(quota, 1000000));
+}
+
+static void test_a_throttled_connection_is_charged_once(void **state UNUSED)
+{
+	struct sockaddr_in peer = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+	struct quota quota = {.kind = QUOTA_CONNECTIONS, .user = STR_LIT("all broker listeners")};
+	struct conn_quotas q;
+	int64_t wait_ms;
+
+	use_long_samples();
+	conn_quotas_init(&q, &shard, NULL, NULL);
+	q.rate_max = 0;
+	free(conn_quotas_admit(&q, conn_quotas_listener(&q, "PLAINTEXT"), (struct sockaddr *)&peer,
+			       &wait_ms));
+	conn_quotas_fini(&q);
+	assert_true(wait_ms > 0);
+	assert_false(is_covered_by(quota, 0));
+	assert_true(is_covered_by(quota, 1));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_throttled_connection_is_not_read, setup,
+						teardown),
+		cmocka_unit_test_setup_teardown(test_a_throttled_request_is_charged_once, setup,
+						teardown),
+		cmocka_unit_test_setup_teardown(test_a_throttled_connection_is_charged_once, setup,
 						teardown),
 	};
 
