@@ -157,6 +157,7 @@ static bool partition_name(struct arena *a, const char *path, bool is_exact,
 	if (!is_exact && dash && dash > name &&
 	    (strcmp(dash, "-delete") == 0 || strcmp(dash, "-stray") == 0 ||
 	     strcmp(dash, "-future") == 0)) {
+		out->is_stray = strcmp(dash, "-stray") == 0;
 		dot = strrchr(name, '.');
 		name = dot && dot < dash ? arena_strndup(a, name, (size_t)(dot - name)) : name;
 		dash = strrchr(name, '-');
@@ -216,7 +217,7 @@ void cat_dirs_add(struct cat *c, struct cat_dirs *dirs, const struct cat_partiti
 		return;
 	dirs->items = grow_array(dirs->items, dirs->count, &dirs->cap, sizeof(*dirs->items));
 	dirs->items[dirs->count] = *p;
-	if (!p->stored && !p->tiered)
+	if (!p->stored && !p->tiered && !p->is_stray)
 		dirs->items[dirs->count].log_start = log_start_offset(&c->run->arena, p);
 	dirs->count++;
 }

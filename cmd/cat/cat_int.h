@@ -48,6 +48,7 @@ struct cat_partition {
 	const char *topic;
 	int32_t number;
 	int64_t log_start; /* of the checkpoint beside it; 0: none */
+	bool is_stray;     /* no broker appends to it or has it in a checkpoint */
 	/* In a backup, whose manifest lists the segments and their sizes; else NULL. */
 	const struct store *store;
 	const struct backup_partition *stored;
@@ -104,6 +105,8 @@ void cat_txns_fini(struct cat_txns *t);
 void cat_txns_add(struct cat_txns *t, const struct batch *b);
 /* The same for a transaction that an index lists. */
 void cat_txns_add_aborted(struct cat_txns *t, struct cat_txn txn);
+/* Counts the open transactions as aborted. */
+void cat_txns_abort_open(struct cat_txns *t);
 /* When all are there: sorts, and gives the last stable offset, at most `end_offset`. */
 int64_t cat_txns_close(struct cat_txns *t, int64_t end_offset);
 bool cat_txns_has_aborted(const struct cat_txns *t, const struct batch *b);

@@ -219,6 +219,11 @@ static void look_ahead(struct cat_read *r)
 			continue;
 	}
 	end = r->end;
+	/* They will never end, and would hide every later record. */
+	if (r->p->is_stray && r->txns.open_count > 0) {
+		output_note(c->run, "%s: skipping the records of open transactions", r->p->path);
+		cat_txns_abort_open(&r->txns);
+	}
 	if (c->is_committed)
 		r->end = cat_txns_close(&r->txns, r->end);
 	if (c->from.kind == PLACE_BEFORE_END)

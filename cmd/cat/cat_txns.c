@@ -59,6 +59,16 @@ void cat_txns_add(struct cat_txns *t, const struct batch *b)
 	}
 }
 
+void cat_txns_abort_open(struct cat_txns *t)
+{
+	while (t->open_count > 0) {
+		struct cat_txn txn = t->open[--t->open_count];
+
+		txn.last_offset = INT64_MAX;
+		cat_txns_add_aborted(t, txn);
+	}
+}
+
 static int txn_order(const void *a, const void *b)
 {
 	const struct cat_txn *x = a, *y = b;

@@ -83,6 +83,18 @@ offsets()
 	err_has "lecture-0: the segments begin at offset 7"
 }
 
+@test "cat: neither the live log's start nor an open transaction hides a stray directory's records" {
+	local stray=lecture-0.0123456789abcdef0123456789abcdef-stray last=00000000000000000007.log
+
+	printf '0\n1\nlecture 0 4\n' >log-start-offset-checkpoint
+	cp -r lecture-0 "$stray"
+	# Without the commit marker at offset 9.
+	{ head -c 155 "lecture-0/$last"; tail -c +234 "lecture-0/$last"; } >"$stray/$last"
+	run -0 --separate-stderr records "$stray" --isolation-level read_committed -f '%o\n'
+	[ "${lines[*]}" = "0 1 2 3 4 5 10" ]
+	err_has "skipping the records of open transactions"
+}
+
 @test "cat: all of a log directory, or one topic and partition of it" {
 	cp -r lecture-0 lecture-1
 	mv old a-0
