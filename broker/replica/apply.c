@@ -5,6 +5,7 @@
 #include "metadata/features.h"
 #include "replica/fetcher.h"
 #include "replica/found.h"
+#include "replica/salvage.h"
 #include "replica/withdrawal.h"
 
 #include <errno.h>
@@ -113,6 +114,7 @@ static void apply_partition(struct apply *a, const struct image_topic *topic,
 	if (p && is_wanted) {
 		partition_set_metadata(p, to);
 	} else if (p) {
+		salvage_keep_log(p);
 		apply_delete(a, p, KERR_NOT_LEADER_OR_FOLLOWER);
 	} else if (partition_is_missing(set, topic, to)) {
 		if (apply_has_enough(a, topic, to->index) ||

@@ -138,9 +138,14 @@ static void salvage_fail(struct partition *p, const struct err *err, int64_t now
 	p->follow->delayed_until_ms = now_ms + RETRY_MS;
 }
 
+static bool salvage_is_wanted(const struct partition *p)
+{
+	return p->log && p->follow && p->follow->state == FOLLOW_SALVAGES;
+}
+
 int64_t salvage_tick(struct partition *p, int64_t now_ms)
 {
-	bool is_wanted = p->log && p->follow && p->follow->state == FOLLOW_SALVAGES;
+	bool is_wanted = salvage_is_wanted(p);
 	struct err err = {0};
 	int rc;
 
@@ -167,4 +172,23 @@ int64_t salvage_tick(struct partition *p, int64_t now_ms)
 	else if (rc != LOG_SYNCING)
 		salvage_fail(p, &err, now_ms);
 	return STEP_MS;
+}
+
+void salvage_keep_log(struct partition *p)
+{
+	char name[LOG_DIR_NAME_MAX];
+	int64_t offset;
+
+	if (!salvage_is_wanted(p))
+		return;
+	offset = p->follow->salvage_offset;
+	log_dir_suffixed_name(p->set->options.env, log_name(p->log), "stray", name);
+	if (log_rename(p->log, name, NULL) < 0) /* it has failed, and said so */
+		return;
+	say_error("%.*s-%d: reassigned before the committed records that broker %d lacks were "
+		  "saved: they are in %s, from offset %" PRId64 " on",
+		  STR(p->topic), p->index, p->leader_id, log_path(p->log), offset);
+	log_abandon(p->log);
+	p->log = NULL;
+	p->set->dirs[p->dir].partition_count--;
 }

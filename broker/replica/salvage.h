@@ -21,5 +21,8 @@ bool salvage_defers_truncation(struct partition *p, int64_t offset);
 int64_t salvage_tick(struct partition *p, int64_t now_ms);
 /* Discards an unfinished copy. */
 void salvage_stop(struct partition *p);
+/* Call before a reassigned replica is deleted. If its copy is not finished, the whole log becomes a
+ * stray one, and p->log NULL. */
+void salvage_keep_log(struct partition *p);
 
 #endif

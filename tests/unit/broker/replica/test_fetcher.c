@@ -1127,6 +1127,27 @@ static void test_a_new_leader_ends_a_salvage(void **state)
 	assert_salvaged(w, 0, 0);
 }
 
+static void test_a_reassignment_keeps_the_unsaved_log(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = with_committed_records(w);
+	int32_t others[] = {2, 3};
+	struct partition_change_record r;
+
+	reply_diverged(channel_to(LEADER_2), 0, 5);
+	replica_set_tick(w->set);
+	assert_non_null(p->salvage);
+	WIRE_INIT(partition_change_record, &r);
+	r.topic_id = world_id(1);
+	r.partition_id = 0;
+	r.replicas = r.isr = others;
+	r.replicas_count = r.isr_count = ARRAY_LEN(others);
+	world_replay(w, PARTITION_CHANGE_RECORD, &r);
+	world_apply(w);
+	assert_null(replica_set_find(w->set, world_id(1), 0));
+	assert_salvaged(w, 0, 20);
+}
+
 static void test_saves_the_records_before_damage(void **state)
 {
 	struct world *w = *state;
@@ -1325,6 +1346,7 @@ int main(void)
 		T(test_failed_copies_are_retried_one_at_a_time),
 		T(test_unclean_election_config_ends_a_salvage),
 		T(test_a_new_leader_ends_a_salvage),
+		T(test_a_reassignment_keeps_the_unsaved_log),
 		T(test_saves_the_records_before_damage),
 		T(test_partitions_take_turns_without_a_session),
 		T(test_a_failed_truncation_is_retried),
