@@ -201,6 +201,11 @@ void dual_reduce(struct props *file, const struct dual_start *start)
 		reduce_to_zookeeper(file);
 	} else {
 		say_info("%s: starting with KRaft, without zookeeper.connect", start->path);
+		if (has_sample_dir(file) && !override_of(start, "log.dirs="))
+			say_warn("the data is in " KRAFT_LOG_DIR ", as in Kafka 4, although %s has "
+				 "log.dirs=" ZOOKEEPER_LOG_DIR " (any other value is used as "
+				 "written; a reboot may empty /tmp)",
+				 start->path);
 		dual_reduce_to_kraft(file);
 	}
 }
