@@ -94,6 +94,8 @@ const struct command cmd_broker = {
 };
 
 #define OVERRIDES_OWN_MAX 4
+/* How long -daemon waits for a controller that is itself starting. */
+#define ATTACHED_WAIT_MS 1000
 
 /* "host:9092" -> "PLAINTEXT://host:9092", also in a list; what names a listener stays. */
 static const char *broker_listener(struct run *run, const char *text)
@@ -246,6 +248,28 @@ static int broker_check(struct run *run, const struct broker_args *args, struct 
 	return 0;
 }
 
+/* A script may start the controller only after -daemon has returned. */
+static int broker_join(struct props *configs, const char *path, struct err *err)
+{
+	int rc = zookeeper_join(configs, path, ATTACHED_WAIT_MS, err);
+
+	if (rc != E_UNREACHABLE)
+		return rc;
+	daemon_detach();
+	return zookeeper_join(configs, path, -1, err);
+}
+
+static int broker_on_checked(const struct server_options *options, struct err *err)
+{
+	int rc = 0;
+
+	if (options->is_translated)
+		rc = zookeeper_commit_join(options->ctx, options->config_file, err);
+	if (rc == 0 || rc == E_UNREACHABLE)
+		daemon_detach();
+	return rc;
+}
+
 static int broker_serve(struct run *run, const struct broker_args *args,
 			const struct server_options *options, struct props *merged, struct err *err)
 {
@@ -255,7 +279,7 @@ static int broker_serve(struct run *run, const struct broker_args *args,
 		daemon_link_log(run, "kafka-authorizer");
 	broker_give_memory_back();
 	if (rc == 0 && options->is_translated)
-		rc = zookeeper_join(merged, options->config_file, err);
+		rc = broker_join(merged, options->config_file, err);
 	if (rc == 0 && args->registry)
 		rc = broker_start_registry(run, args, merged, err);
 	if (rc == 0)
@@ -268,8 +292,8 @@ static int broker_serve(struct run *run, const struct broker_args *args,
 static int broker_run(struct run *run, void *data)
 {
 	struct broker_args *args = data;
-	struct server_options options = {0};
 	struct props file, merged;
+	struct server_options options = {.on_checked = broker_on_checked, .ctx = &merged};
 	struct err err = {0};
 	int rc;
 
@@ -300,5 +324,5 @@ static int broker_run(struct run *run, void *data)
 	if (rc == 0 && args->check)
 		print_text("The configuration is valid.\n");
 	say_redact(err.text, sizeof(err.text), "");
-	return rc < 0 ? help_failure(run, &err) : EXIT_OK;
+	return rc < 0 ? daemon_failure(run, &err) : EXIT_OK;
 }

@@ -474,6 +474,18 @@ static void server_size_pool(const struct server *server)
 	(void)!setenv("UV_THREADPOOL_SIZE", text, 0);
 }
 
+static int server_report_checked(const struct server_options *options, struct err *err)
+{
+	while (!stop_is_asked()) {
+		int rc = options->on_checked(options, err);
+
+		if (rc != E_UNREACHABLE)
+			return rc;
+		say_warn("waiting for the controller: %s", err_message(err));
+	}
+	return 0;
+}
+
 /* Everything up to the ready line. */
 static int server_start(struct server *server, const struct server_options *options,
 			struct err *err)
@@ -503,6 +515,8 @@ static int server_start(struct server *server, const struct server_options *opti
 		rc = server_open_dirs(server, options->config_file, err);
 	if (rc == 0)
 		rc = login_tokens_new(&server->broker.login_tokens, server->config, err);
+	if (rc == 0 && options->on_checked)
+		rc = server_report_checked(options, err);
 	if (rc == 0)
 		rc = server_start_shards(server, err);
 	if (rc < 0 || stop_is_asked())

@@ -1,11 +1,13 @@
-/* What a broker with zookeeper.connect does before it starts. It inspects its directories, asks
- * the controller for the cluster id and the voters, obtains an id if it has none, hands over the
- * configs that the controller acts on, and formats the directories if they are empty. Every step
- * can be repeated, so a controller that fails meanwhile only causes another attempt. */
+/* What a broker with zookeeper.connect does before it registers. It inspects its directories, asks
+ * the controller for the cluster id and the voters, obtains an id if it has none, and formats the
+ * directories if they are empty. Only when the server has its ports and directories does it hand
+ * over the configs that the controller acts on. Every step can be repeated, so a controller that
+ * fails meanwhile only causes another attempt. */
 #include "zookeeper/zookeeper_int.h"
 
 #include "base/clock.h"
 #include "base/libuv.h"
+#include "base/mem.h"
 #include "base/say.h"
 #include "base/text_list.h"
 #include "log/log_dir.h"
@@ -24,6 +26,10 @@
 
 /* A dynamic config of the first voter for each generated id: PREFIX + token = id. */
 #define CLAIM_PREFIX "kavka.zookeeper.generated.id."
+/* Likewise for each log directory that has joined an ensemble: PREFIX + directory id. */
+#define DIRECTORY_PREFIX "kavka.zookeeper.directory."
+
+#define COMMIT_WAIT_MS 1000
 
 /* Longer than the controller's broker.session.timeout.ms. */
 #define SESSION_WAIT_MS 12000
@@ -39,6 +45,8 @@ struct join {
 	int64_t formatted_id;      /* the node id in that directory */
 	const char *claim;         /* the name of this broker's claim */
 	const char *peer_ports;    /* of an ensemble, as a list of addresses; NULL: standalone */
+	struct uuid *dir_ids;      /* of the formatted log directories */
+	size_t dir_id_count;
 };
 
 /* ---- Directories ---------------------------------------------------------------------------- */
@@ -61,12 +69,15 @@ static int join_take_meta(struct join *j, const char *dir, struct props *meta, s
 {
 	const char *version = setting_text(meta, "version");
 	const char *cluster_id = setting_text(meta, "cluster.id");
+	const char *dir_id = setting_text(meta, "directory.id");
 
 	if (!version || strcmp(version, "0") == 0)
 		return err_set(err, E_INVALID,
 			       "%s belongs to Kafka in ZooKeeper mode and was not modified "
 			       "(" MIGRATION_ADVICE ", or choose another directory)",
 			       dir);
+	if (dir_id && uuid_decode(&j->dir_ids[j->dir_id_count], str_of(dir_id)) == 0)
+		j->dir_id_count++;
 	if (j->formatted_dir || !cluster_id)
 		return 0;
 	j->formatted_dir = arena_strdup(&j->props->arena, dir);
@@ -88,6 +99,7 @@ static int join_inspect_dirs(struct join *j, struct err *err)
 	const char *orphaned = NULL;
 	int rc = 0;
 
+	j->dir_ids = arena_array(a, count, sizeof(*j->dir_ids));
 	for (size_t i = 0; i < count && rc == 0; i++) {
 		struct props meta;
 
@@ -123,19 +135,41 @@ static bool join_has_fetched_metadata(const struct join *j)
 	return found;
 }
 
-static int join_check_cluster(const struct join *j, const struct zookeeper_session *z,
-			      struct err *err)
+static const char *directory_key(struct arena *a, struct uuid id)
 {
-	/* A wiped ensemble has the same cluster id, but no longer knows the broker. */
-	bool is_forgotten = z->voter_count > 1 && join_has_fetched_metadata(j) &&
-			    !image_broker(z->image, (int32_t)j->formatted_id);
+	char text[UUID_TEXT_LEN + 1];
 
-	if (!j->formatted_dir || (strcmp(j->cluster_id, z->cluster_id) == 0 && !is_forgotten))
-		return 0;
+	return arena_printf(a, DIRECTORY_PREFIX "%s", uuid_format(id, text));
+}
+
+/* Whether the metadata names one of the directories. */
+static bool join_is_known(const struct join *j, struct zookeeper_session *z)
+{
+	const struct image_broker *registered = image_broker(z->image, (int32_t)j->formatted_id);
+
+	for (size_t i = 0; i < j->dir_id_count; i++) {
+		if (session_config(z, directory_key(&z->arena, j->dir_ids[i])))
+			return true;
+		for (uint32_t k = 0; registered && k < registered->log_dir_count; k++)
+			if (uuid_eq(registered->log_dirs[k], j->dir_ids[i]))
+				return true;
+	}
+	return registered && j->dir_id_count == 0;
+}
+
+static int join_check_cluster(const struct join *j, struct zookeeper_session *z, struct err *err)
+{
+	/* Ensembles with the same server ids and peer ports share a cluster id, and a wiped one
+	 * keeps it. Only the random ids of the directories tell them apart. */
+	bool is_foreign =
+		z->voter_count > 1 && join_has_fetched_metadata(j) && !join_is_known(j, z);
+
+	if (!j->formatted_dir || (strcmp(j->cluster_id, z->cluster_id) == 0 && !is_foreign))
+		return zookeeper_check_chroot(z, err);
 	return err_set(err, E_INVALID,
 		       "%s belongs to another cluster than the controller at "
-		       "zookeeper.connect, and was not modified: if ZooKeeper's dataDir was "
-		       "deleted, restore it or empty log.dirs too",
+		       "zookeeper.connect, and was not modified: correct that address, or if "
+		       "ZooKeeper's dataDir was deleted, restore it or empty log.dirs too",
 		       j->formatted_dir);
 }
 
@@ -216,34 +250,6 @@ static int store_config(struct zookeeper_session *z, const char *name, const cha
 	struct config_entry entry = {str_of(name), str_of(value)};
 
 	return store_configs(z, z->voters[0].id, &entry, 1, err);
-}
-
-/* In ZooKeeper mode, the file of whichever broker is the controller decides these configs. Here it
- * is the file of the broker that started last. */
-static int join_hand_over_configs(const struct join *j, struct zookeeper_session *z,
-				  int32_t voter_id, struct err *err)
-{
-	size_t def_count;
-	const struct config_def *defs = config_defs(CONFIG_RESOURCE_BROKER, &def_count);
-	struct config_entry *changes = arena_array(&z->arena, def_count, sizeof(*changes));
-	size_t count = 0;
-
-	for (enum config_key key = 0; key < CONFIG_COUNT; key++) {
-		if (!config_is_inherited(key))
-			continue;
-
-		struct config_entry entry = {
-			str_of(arena_printf(&z->arena, CONFIG_INHERITED_PREFIX "%s",
-					    defs[key].name)),
-			STR_NULL};
-		struct str old = image_config_value(session_configs(z, voter_id), entry.name);
-
-		if (config_source_of(j->config, key) != CONFIG_SOURCE_DEFAULT)
-			entry.value = str_of(config_str(j->config, key));
-		if (str_is_null(old) != str_is_null(entry.value) || !str_eq(old, entry.value))
-			changes[count++] = entry;
-	}
-	return count > 0 ? store_configs(z, voter_id, changes, count, err) : 0;
 }
 
 /* ---- Broker ids ----------------------------------------------------------------------------- */
@@ -328,10 +334,6 @@ static int join_attempt(struct zookeeper_session *z, void *ctx, struct err *err)
 	struct text_list peers = text_list_of(&j->props->arena, ", ");
 	int rc = join_check_cluster(j, z, err);
 
-	if (rc == 0)
-		rc = zookeeper_check_chroot(z, err);
-	if (rc == 0 && !zookeeper_cluster_chroot(z))
-		rc = store_config(z, CHROOT_CONFIG, z->chroot, err);
 	if (rc == 0 && j->node_id < 0)
 		rc = join_generate_id(j, z, err);
 	else if (rc == 0 && !j->formatted_dir)
@@ -348,7 +350,6 @@ static int join_attempt(struct zookeeper_session *z, void *ctx, struct err *err)
 
 		text_list_add(&voters, "%d@%s", voter->id,
 			      host_port_text(&z->arena, voter->address));
-		rc = join_hand_over_configs(j, z, voter->id, err);
 	}
 	if (rc < 0)
 		return rc;
@@ -386,7 +387,7 @@ static void join_warn_unprotected(const struct join *j, const char *connect)
 			 j->peer_ports);
 }
 
-int zookeeper_join(struct props *broker, const char *path, struct err *err)
+int zookeeper_join(struct props *broker, const char *path, int64_t wait_ms, struct err *err)
 {
 	const char *connect = props_get(broker, "zookeeper.connect");
 	char token[UUID_TEXT_LEN + 1];
@@ -406,7 +407,7 @@ int zookeeper_join(struct props *broker, const char *path, struct err *err)
 		j.node_id = config_node_id(j.config);
 	rc = join_inspect_dirs(&j, err);
 	if (rc == 0)
-		rc = zookeeper_run(connect, -1, join_attempt, &j, err);
+		rc = zookeeper_run(connect, wait_ms, join_attempt, &j, err);
 	if (rc == 0 && !j.formatted_dir)
 		rc = join_format(&j, err);
 	if (rc == 0) {
@@ -414,6 +415,99 @@ int zookeeper_join(struct props *broker, const char *path, struct err *err)
 			 (long long)j.node_id, connect);
 		join_warn_unprotected(&j, connect);
 	}
+	config_unref(j.config);
+	return rc;
+}
+
+/* ---- After the server's checks -------------------------------------------------------------- */
+
+/* What differs from the dynamic configs of one voter. */
+struct changes {
+	const struct image_config *current;
+	struct config_entry *entries;
+	size_t count, cap;
+};
+
+/* A NULL value deletes. */
+static void changes_add(struct changes *c, const char *name, const char *value)
+{
+	struct config_entry entry = {str_of(name), str_of(value)};
+	struct str old = image_config_value(c->current, entry.name);
+
+	if (str_is_null(old) == str_is_null(entry.value) && str_eq(old, entry.value))
+		return;
+	c->entries = grow_array(c->entries, c->count, &c->cap, sizeof(*c->entries));
+	c->entries[c->count++] = entry;
+}
+
+/* In ZooKeeper mode, the file of whichever broker is the controller decides these configs. Here it
+ * is the file of the broker that started last. */
+static void changes_add_inherited(struct changes *c, const struct config *config, struct arena *a)
+{
+	size_t def_count;
+	const struct config_def *defs = config_defs(CONFIG_RESOURCE_BROKER, &def_count);
+
+	for (enum config_key key = 0; key < CONFIG_COUNT; key++) {
+		if (!config_is_inherited(key))
+			continue;
+
+		bool is_set = config_source_of(config, key) != CONFIG_SOURCE_DEFAULT;
+
+		changes_add(c, arena_printf(a, CONFIG_INHERITED_PREFIX "%s", defs[key].name),
+			    is_set ? config_str(config, key) : NULL);
+	}
+}
+
+static void changes_add_cluster(struct changes *c, const struct join *j,
+				struct zookeeper_session *z)
+{
+	const char *authorizer = config_str(j->config, CONFIG_AUTHORIZER_CLASS_NAME);
+	const struct image_broker *previous = image_broker(z->image, (int32_t)j->node_id);
+
+	changes_add(c, CHROOT_CONFIG, z->chroot);
+	changes_add(c, AUTHORIZER_CONFIG, authorizer && *authorizer ? "true" : NULL);
+	if (z->voter_count == 1 || join_is_known(j, z))
+		return;
+	for (size_t i = 0; i < j->dir_id_count; i++)
+		changes_add(c, directory_key(&z->arena, j->dir_ids[i]), "");
+	/* The broker may return to the directories of the registration that it replaces. */
+	for (uint32_t i = 0; previous && i < previous->log_dir_count; i++)
+		changes_add(c, directory_key(&z->arena, previous->log_dirs[i]), "");
+}
+
+static int join_commit_attempt(struct zookeeper_session *z, void *ctx, struct err *err)
+{
+	const struct join *j = ctx;
+	int rc = join_check_cluster(j, z, err);
+
+	for (int32_t i = 0; i < z->voter_count && rc == 0; i++) {
+		struct changes c = {.current = session_configs(z, z->voters[i].id)};
+
+		changes_add_inherited(&c, j->config, &z->arena);
+		if (i == 0)
+			changes_add_cluster(&c, j, z);
+		/* The controller would refuse a taken id only after the changes. */
+		if (c.count > 0)
+			rc = join_check_id_is_free(j, z, err);
+		if (c.count > 0 && rc == 0)
+			rc = store_configs(z, z->voters[i].id, c.entries, c.count, err);
+		free(c.entries);
+	}
+	return rc;
+}
+
+int zookeeper_commit_join(struct props *broker, const char *path, struct err *err)
+{
+	struct join j = {.props = broker, .path = path};
+	int rc = settings_load(&j.config, broker, path, err);
+
+	if (rc < 0)
+		return rc;
+	j.node_id = config_node_id(j.config);
+	rc = join_inspect_dirs(&j, err);
+	if (rc == 0)
+		rc = zookeeper_run(props_get(broker, "zookeeper.connect"), COMMIT_WAIT_MS,
+				   join_commit_attempt, &j, err);
 	config_unref(j.config);
 	return rc;
 }

@@ -324,9 +324,14 @@ const struct image_config *session_configs(const struct zookeeper_session *z, in
 	return image_config(z->image, CONFIG_RESOURCE_BROKER, str_of(name));
 }
 
+const char *session_config(const struct zookeeper_session *z, const char *name)
+{
+	return image_config_value(session_configs(z, z->voters[0].id), str_of(name)).data;
+}
+
 const char *zookeeper_cluster_chroot(const struct zookeeper_session *z)
 {
-	return image_config_value(session_configs(z, z->voters[0].id), STR_LIT(CHROOT_CONFIG)).data;
+	return session_config(z, CHROOT_CONFIG);
 }
 
 int zookeeper_check_chroot(const struct zookeeper_session *z, struct err *err)

@@ -10,7 +10,7 @@
  * The controller of ZooKeeper's server.N has the node id ZOOKEEPER_NODE_ID_BASE + N, and a
  * standalone one the base itself, so that brokers keep their ids. What ZooKeeper would store for
  * the brokers, but Kafka's metadata has no record for, is kept in dynamic configs of the
- * controllers: the chroot and the generated broker ids.
+ * controllers: the chroot, the generated broker ids and an ensemble's log directories.
  *
  * All functions but zookeeper_answer() block, and are for the main thread. */
 #ifndef KAVKA_BROKER_ZOOKEEPER_ZOOKEEPER_H
@@ -40,9 +40,14 @@ bool zookeeper_configures(const struct props *broker);
  * result can be validated. `path` is for messages. E_INVALID as above. */
 MUST_USE int zookeeper_translate_broker(struct props *broker, const char *path, struct err *err);
 
-/* Waits for the controller without a time limit, fills in the placeholders, and formats empty log
- * directories. E_INVALID: the address or the directories belong to something else; -errno. */
-MUST_USE int zookeeper_join(struct props *broker, const char *path, struct err *err);
+/* Waits for the controller as zookeeper_run() does, fills in the placeholders, and formats empty
+ * log directories. E_INVALID: the address or the directories belong to something else; -errno. */
+MUST_USE int zookeeper_join(struct props *broker, const char *path, int64_t wait_ms,
+			    struct err *err);
+
+/* Then, once the server has passed its own checks, stores the chroot and the configs that the
+ * controller inherits. E_UNREACHABLE: call it again. E_INVALID: the broker's id is taken. */
+MUST_USE int zookeeper_commit_join(struct props *broker, const char *path, struct err *err);
 
 /* ---- Clients -------------------------------------------------------------------------------- */
 

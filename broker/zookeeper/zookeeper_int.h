@@ -13,6 +13,8 @@
 #define COMMANDS_CONFIG "zookeeper.4lw.commands.whitelist"
 /* A dynamic config of the voter with the lowest id. */
 #define CHROOT_CONFIG "kavka.zookeeper.chroot"
+/* Another, which is set if the broker that started last has an authorizer. */
+#define AUTHORIZER_CONFIG "kavka.zookeeper.authorizer"
 
 /* In the reply to srvr, where it tells kavka from a real ZooKeeper. */
 #define NODE_ID_LABEL "KRaft node id: "
@@ -48,6 +50,8 @@ MUST_USE int session_check(int16_t error_code, struct err *err);
 void session_prefer_given_addresses(struct zookeeper_session *z, const char *connect);
 /* The dynamic configs of a controller, or NULL. */
 const struct image_config *session_configs(const struct zookeeper_session *z, int32_t node_id);
+/* A dynamic config of the voter with the lowest id, or NULL. */
+const char *session_config(const struct zookeeper_session *z, const char *name);
 /* Replaces z->image by the committed metadata. E_UNREACHABLE, E_CORRUPT. */
 MUST_USE int metadata_fetch(struct zookeeper_session *z, struct err *err);
 

@@ -1,6 +1,7 @@
 #include "cmd/cli/daemon.h"
 
 #include "base/os/executable.h"
+#include "base/os/fd.h"
 #include "base/say.h"
 #include "base/say_copy.h"
 #include "base/subprocess.h"
@@ -18,6 +19,8 @@
 
 /* The first file in the log directory that gets this process's log; NULL: none. */
 static const char *daemon_log_file;
+/* The pipe on which the parent waits for a struct err; -1: none. */
+static int daemon_parent_fd = -1;
 
 /* The directory of the writable archive that this command runs from under Apache's name, or NULL.
  * The packages have no config directory beside bin, and the image has no share directory there. */
@@ -73,12 +76,43 @@ void daemon_link_log(struct run *run, const char *name)
 		say_warn("cannot create %s: %s", path, err_text(-errno));
 }
 
+void daemon_detach(void)
+{
+	if (daemon_parent_fd >= 0)
+		close(daemon_parent_fd);
+	daemon_parent_fd = -1;
+}
+
+int daemon_failure(const struct run *run, const struct err *err)
+{
+	int status = help_failure(run, err);
+
+	if (daemon_parent_fd >= 0)
+		(void)!write(daemon_parent_fd, err, sizeof(*err));
+	daemon_detach();
+	return status;
+}
+
+static _Noreturn void daemon_await_child(const struct run *run, pid_t pid, int fd, const char *log)
+{
+	struct err failure;
+	int status = EXIT_OK;
+
+	if (read(fd, &failure, sizeof(failure)) == sizeof(failure))
+		status = help_failure(run, &failure);
+	else if (!run->is_apache)
+		print_text("process %d, its log is %s\n", (int)pid, log);
+	(void)!print_flush();
+	_exit(run->is_apache ? EXIT_OK : status);
+}
+
 int daemon_start(struct run *run, const char *name, struct err *err)
 {
 	const char *dir = daemon_log_dir(run);
 	const char *path = arena_printf(&run->arena, "%s/%s.out", dir, name);
 	struct subprocess_options options = {.inherits_fds = true, .group = SUBPROCESS_NEW_SESSION};
 	struct subprocess child;
+	int report[2];
 	int fd, rc = daemon_make_dir(dir, err);
 
 	if (rc < 0)
@@ -90,12 +124,19 @@ int daemon_start(struct run *run, const char *name, struct err *err)
 		daemon_log_file = arena_printf(&run->arena, "%s.out", name);
 	options.stdio[STDIN_FILENO] = SUBPROCESS_NULL;
 	options.stdio[STDOUT_FILENO] = options.stdio[STDERR_FILENO] = fd;
+	if (os_pipe(report, 0) < 0) {
+		rc = err_sys(err, -errno, "cannot create a pipe");
+		close(fd);
+		return rc;
+	}
 	rc = subprocess_fork(&child, &options, err);
 	close(fd);
-	if (rc < 0 || child.pid == 0)
-		return rc;
-	if (!run->is_apache)
-		print_text("process %d, its log is %s\n", (int)child.pid, path);
-	(void)!print_flush();
-	_exit(EXIT_OK);
+	if (rc == 0 && child.pid == 0)
+		daemon_parent_fd = report[1];
+	else
+		close(report[1]);
+	if (rc == 0 && child.pid > 0)
+		daemon_await_child(run, child.pid, report[0], path);
+	close(report[0]);
+	return rc;
 }

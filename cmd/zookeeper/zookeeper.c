@@ -17,6 +17,12 @@ static const struct opt start_opts[] = {
 	OPT_END,
 };
 
+static int start_on_checked(const struct server_options *options UNUSED, struct err *err UNUSED)
+{
+	daemon_detach();
+	return 0;
+}
+
 static int start_run(struct run *run, void *data)
 {
 	const struct start_args *args = data;
@@ -33,6 +39,7 @@ static int start_run(struct run *run, void *data)
 		return help_usage(run, &err);
 	}
 	options.config_file = run->words[0];
+	options.on_checked = start_on_checked;
 	say_setup(&(struct say_options){.level = SAY_INFO});
 	props_init(&props);
 
@@ -43,7 +50,7 @@ static int start_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = server_run(&options, &err);
 	props_fini(&props);
-	return rc < 0 ? help_failure(run, &err) : EXIT_OK;
+	return rc < 0 ? daemon_failure(run, &err) : EXIT_OK;
 }
 
 static const struct example start_examples[] = {

@@ -594,3 +594,62 @@ print("probed", select.select(servers, [], [])[0][0].getsockname()[0])' \
 	refused 'Authorization failed' kafka-topics --bootstrap-server "$BROKER" --create --topic t
 	grep 'is Denied operation = CREATE' logs/kafka-authorizer.log
 }
+
+@test "zookeeper: a refused start changes nothing, and -daemon prints the reason" {
+	broker_file 0 delete.topic.enable=false
+	start zk
+	ready zk
+	run -0 zookeeper-server-start -daemon zk.properties 3>&-
+	[[ $output == *'in use'* ]]
+	broker_file 1 "listeners=PLAINTEXT://$ZK" "zookeeper.connect=$ZK/typo"
+	refused 'in use' kafka-server-start 1.properties
+	start 0
+	ready 0
+	kafka-topics --zookeeper "$ZK" --create --topic t
+
+	broker_file 1 "listeners=PLAINTEXT://$BROKER"
+	run -0 kafka-server-start -daemon 1.properties 3>&-
+	[[ $output == *'in use'* ]]
+	broker_file 2 "log.dirs=$PWD/data-0"
+	refused data-0 "$KAVKA_BIN" broker --daemon 2.properties 3>&-
+	mkdir data-2
+	cp data-0/meta.properties data-2
+	broker_file 2 broker.id=0
+	refused 'belongs to a running broker' kafka-server-start 2.properties
+	refused 'deletion is disabled' kafka-topics --zookeeper "$ZK" --delete --topic t
+}
+
+# ensemble NAME: starts zk1 and zk2, with their data in NAME1 and NAME2.
+ensemble()
+{
+	local id
+
+	for id in 1 2; do
+		mkdir -p "$1$id"
+		echo "$id" >"$1$id/myid"
+		printf '%s\n' "dataDir=$PWD/$1$id" "clientPort=${PORTS[2 + id]}" \
+			clientPortAddress=127.0.0.1 "server.1=127.0.0.1:${PORTS[6]}:${PORTS[9]}" \
+			"server.2=127.0.0.1:${PORTS[7]}:${PORTS[10]}" >"zk$id.properties"
+	done
+	start zk1 zk2
+}
+
+@test "zookeeper: a broker is refused by another ensemble with the same cluster id" {
+	local dir
+
+	ensemble theirs
+	broker_file 0
+	start 0
+	ready 0
+	stop 0 zk1 zk2
+	ensemble ours
+	for dir in first second first; do
+		broker_file 0 "log.dirs=$PWD/$dir"
+		start 0
+		ready 0
+		stop 0
+	done
+	[ "$(grep ^cluster.id first/meta.properties)" = "$(grep ^cluster.id data-0/meta.properties)" ]
+	broker_file 0
+	refused 'belongs to another cluster' kafka-server-start 0.properties
+}

@@ -43,6 +43,7 @@ int process_start(struct run *run, const struct process_args *args, const char *
 	rc = args->daemon ? daemon_start(run, name, err) : 0;
 	if (rc < 0)
 		return rc;
+	daemon_detach();
 	say_setup(&(struct say_options){.level = SAY_INFO,
 					.json = strcmp(args->log_format, "json") == 0});
 	daemon_copy_log(run, "connect");
