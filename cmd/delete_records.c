@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "client/admin.h"
+#include "client/admin_configs.h"
 #include "format/bounds.h"
 #include "client/partition_index.h"
 #include "json/load.h"
@@ -208,8 +209,12 @@ static int before_parse(const struct run *run, const char *text, struct place *o
 
 	/* delete-records passes a number on to the brokers, for which -1 is the high watermark. */
 	*out = (struct place){PLACE_OFFSET, strtoll(text, &end, 10)};
-	if (run->command == &cmd_delete_records && end != text && *end == '\0')
+	if (run->command == &cmd_delete_records && end != text && *end == '\0') {
+		if (out->value == TO_HIGH_WATERMARK)
+			print_error("%s: warning: --before -1 is latest: it deletes all records\n",
+				    run->name);
 		return 0;
+	}
 	/* Minutes would delete far more than months, or than a million offsets. */
 	if (len > 0 && (text[len - 1] == 'M' || (text[len - 1] == 'm' && !strchr(text, '-'))))
 		return err_set(err, *text == '-' ? E_USAGE : E_INVALID,
@@ -504,27 +509,39 @@ static void delete_take(struct deletion *d, const struct call *call)
 					    why.code == E_MALFORMED);
 }
 
-/* One request to each leader, which waits once for the followers of all its partitions. */
-static int delete_round(struct deletion *d, struct arena *a, struct err *err)
+/* Sets the leader of each partition whose outcome is open, or else its error. */
+static int delete_locate(struct deletion *d, struct arena *a, struct metadata_response **out,
+			 struct err *err)
 {
 	struct str *names = arena_array(a, d->count + 1, sizeof(*names));
-	struct metadata_response *response;
 	struct metadata_index metadata;
-	struct call *calls = NULL;
-	size_t name_count = 0, count = 0, cap = 0;
+	size_t name_count = 0;
 	int rc;
 
 	for (size_t i = 0; i < d->count; i++)
 		if (!d->outcomes[i].is_final &&
 		    (name_count == 0 || !str_eq(names[name_count - 1], d->items[i].topic)))
 			names[name_count++] = d->items[i].topic;
-	rc = admin_metadata(d->connection->client, names, name_count, a, &response, err);
+	rc = admin_metadata(d->connection->client, names, name_count, a, out, err);
 	if (rc < 0)
 		return rc;
-	metadata = metadata_index_of(a, response);
+	metadata = metadata_index_of(a, *out);
 	for (size_t i = 0; i < d->count; i++)
 		d->outcomes[i].leader =
 			d->outcomes[i].is_final ? -1 : delete_leader(d, &metadata, i);
+	return 0;
+}
+
+/* One request to each leader, which waits once for the followers of all its partitions. */
+static int delete_round(struct deletion *d, struct arena *a, struct err *err)
+{
+	struct metadata_response *metadata;
+	struct call *calls = NULL;
+	size_t count = 0, cap = 0;
+	int rc = delete_locate(d, a, &metadata, err);
+
+	if (rc < 0)
+		return rc;
 	for (size_t i = 0; i < d->count; i++) {
 		int32_t leader = d->outcomes[i].leader;
 		size_t n = 0;
@@ -578,27 +595,65 @@ static void delete_all(struct deletion *d)
 	}
 }
 
-/* Where the partitions would begin: not before they do now, not behind their ends. */
-static void delete_dry(struct deletion *d)
+/* Brokers refuse internal topics, and those that are only compacted. A policy that the user may not
+ * describe is assumed to allow the deletion. */
+static int delete_predict_refusals(struct deletion *d, const struct metadata_response *metadata,
+				   struct err *err)
 {
-	struct position *starts = arena_array(&d->run->arena, 2 * d->count + 1, sizeof(*starts));
-	struct position *ends = starts + d->count;
-	struct client *c = d->connection->client;
-	struct err err = {0};
+	struct arena *a = &d->run->arena;
+	const struct metadata_index index = metadata_index_of(a, metadata);
+	struct str *names = arena_array(a, (size_t)metadata->topics_count + 1, sizeof(*names));
+	const struct config_query query = {.type = CONFIG_RESOURCE_TOPIC,
+					   .names = names,
+					   .count = (size_t)metadata->topics_count,
+					   .keys = &STR_LIT("cleanup.policy"),
+					   .key_count = 1};
+	struct describe_configs_response_result *configs;
+	int rc;
 
-	for (size_t i = 0; i < d->count; i++) {
-		starts[i] = ends[i] = d->items[i];
-		starts[i].offset = OFFSET_BEGINNING;
-		ends[i].offset = OFFSET_END;
+	for (size_t i = 0; i < query.count; i++)
+		names[i] = metadata->topics[i].name;
+	rc = admin_configs_read(d->connection->client, &query, a, &configs, err);
+	for (size_t i = 0; rc == 0 && i < d->count; i++) {
+		const struct metadata_response_topic *t =
+			metadata_index_topic(&index, d->items[i].topic);
+
+		if (d->outcomes[i].error)
+			continue;
+		if (t->is_internal)
+			outcome_refused(d, i, KERR_INVALID_TOPIC_EXCEPTION);
+		else if (str_is(admin_configs_value(&configs[t - metadata->topics], *query.keys),
+				"compact"))
+			outcome_refused(d, i, KERR_POLICY_VIOLATION);
 	}
-	if (admin_offsets(c, starts, d->count, false, NULL, &err) < 0 ||
-	    admin_offsets(c, ends, d->count, false, NULL, &err) < 0) {
+	return rc;
+}
+
+/* DeleteRecords cannot only validate, so a dry run applies the brokers' rules to the plan. */
+static void delete_predict(struct deletion *d)
+{
+	struct position *starts = admin_log_bounds(&d->run->arena, d->items, d->count);
+	struct position *ends = starts + d->count;
+	struct metadata_response *metadata;
+	struct admin_batch batch;
+	struct err err = {0};
+	int rc = delete_locate(d, &d->run->arena, &metadata, &err);
+
+	if (rc == 0)
+		rc = delete_predict_refusals(d, metadata, &err);
+	/* The lookup skips these. */
+	for (size_t i = 0; i < d->count; i++)
+		if (d->outcomes[i].error)
+			starts[i].error = ends[i].error = KERR_UNKNOWN_SERVER_ERROR;
+	admin_batch_init(&batch, d->connection->client, false);
+	if (rc < 0 || admin_batch_offsets(&batch, starts, 2 * d->count, false, NULL, &err) < 0)
 		outcomes_abort(d, &err);
-		return;
-	}
+	admin_batch_fini(&batch);
 	for (size_t i = 0; i < d->count; i++) {
 		int64_t offset = d->items[i].offset;
 
+		if (d->outcomes[i].error)
+			continue;
 		if (starts[i].error || ends[i].error)
 			outcome_refused(d, i, starts[i].error ? starts[i].error : ends[i].error);
 		else if (offset < TO_HIGH_WATERMARK || offset > ends[i].offset)
@@ -707,7 +762,7 @@ static int delete_records_run(struct run *run, void *data)
 	if (rc < 0)
 		outcomes_abort(&d, &err);
 	else if (args->dry_run)
-		delete_dry(&d);
+		delete_predict(&d);
 	else
 		delete_all(&d);
 	if (d.format == OUTPUT_TEXT && !args->dry_run)

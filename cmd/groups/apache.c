@@ -24,6 +24,7 @@ struct groups_policy groups_policy_of(const struct run *run)
 		.requires_complete_results = true,
 		.omits_advice = true,
 		.keeps_unknown_type = true,
+		.stops_at_failure = true,
 		.requires_reset_scope = true,
 		.selects_unlisted_groups = true,
 		.skips_missing_topics = true,

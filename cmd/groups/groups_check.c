@@ -181,6 +181,30 @@ static int check_own_action(const struct groups *g, struct err *err)
 	return opt_conflict(run, "topic", "delete", err);
 }
 
+static void check_ignored(const struct run *run, const char *option, const char *condition)
+{
+	if (opt_given(run, option))
+		print_error("%s: warning: --%s has no effect %s\n", run->name, option, condition);
+}
+
+/* Released versions accept these combinations. */
+static void check_effects(const struct groups *g)
+{
+	const struct groups_args *args = g->args;
+
+	if (!args->reset_offsets) {
+		for (unsigned i = 0; i < ARRAY_LEN(scenarios); i++)
+			check_ignored(g->run, scenarios[i], "except in a reset");
+		check_ignored(g->run, "export", "except in a reset");
+		if (args->dry_run)
+			check_ignored(g->run, "execute", "with --dry-run");
+	} else if (args->from_file) {
+		check_ignored(g->run, "topic", "with --from-file, which selects the partitions");
+	} else if (args->topics.count > 0) {
+		check_ignored(g->run, "all-topics", "with --topic");
+	}
+}
+
 static int check_own(const struct groups *g, struct err *err)
 {
 	const struct groups_args *args = g->args;
@@ -200,6 +224,8 @@ static int check_own(const struct groups *g, struct err *err)
 		rc = opt_conflict(run, "all-groups", "list delete-offsets", err);
 	if (rc == 0)
 		rc = opt_conflict(run, "topic", "describe", err);
+	if (rc == 0)
+		check_effects(g);
 	if (rc == 0 && args->reset_offsets && !args->dry_run && !args->execute &&
 	    check_has_scenario(run))
 		print_error("kavka groups: dry run; add --execute to apply it\n");

@@ -107,13 +107,14 @@ static int delete_announce(struct groups *g, const struct group_view *views, siz
 }
 
 /* Deletes the internal topics of the deleted groups, in one request. */
-static void delete_internal_topics(struct groups *g, const struct group_view *views,
+static void delete_internal_topics(struct groups *g, bool is_dry, const struct group_view *views,
 				   const struct err *errors, struct err *topic_errors, size_t count)
 {
 	size_t max = 1, topic_count = 0, *owners;
 	struct err why = {0};
 	struct str *topics;
 	int16_t *codes;
+	int rc;
 
 	for (size_t i = 0; i < count; i++)
 		max += views[i].internal_topic_count;
@@ -126,9 +127,9 @@ static void delete_internal_topics(struct groups *g, const struct group_view *vi
 			topics[topic_count++] = views[i].internal_topics[n];
 		}
 	}
-	if (streams_delete_topics(g, topics, topic_count, codes, &why) == 0)
-		return;
-	for (size_t i = 0; i < topic_count; i++) {
+	rc = is_dry ? 0 : streams_delete_topics(g, topics, topic_count, codes, &why);
+	streams_note_deleted(g, topics, codes, topic_count, is_dry);
+	for (size_t i = 0; rc < 0 && i < topic_count; i++) {
 		struct err *to = &topic_errors[owners[i]];
 
 		if (why.code != E_KAFKA)
@@ -223,23 +224,25 @@ int groups_delete(struct groups *g, int *code, struct err *err)
 		names[i] = views[i].id;
 	if (is_dry || has_type_filter || g->policy.checks_before_deleting)
 		rc = delete_check(g, views, errors, count, err);
-	if (rc == 0 && !is_dry)
+	if (rc == 0)
 		rc = delete_prepare(g, views, errors, count, err);
 	if (rc == 0 && !is_dry)
 		rc = delete_announce(g, views, count, err);
 	if (rc < 0)
 		return rc;
-	if (!is_dry) {
+	if (!is_dry)
 		delete_all(g, names, errors, count);
-		delete_internal_topics(g, views, errors, topic_errors, count);
-	}
+	delete_internal_topics(g, is_dry, views, errors, topic_errors, count);
 	if (g->run->is_apache && g->format != OUTPUT_JSON) {
 		groups_apache_print_deletion(g, views, errors, topic_errors, count);
 		return 0;
 	}
 	for (size_t i = 0; i < count; i++) {
-		if (topic_errors[i].code != 0)
+		if (topic_errors[i].code != 0) {
 			errors[i] = topic_errors[i];
+			err_add(&errors[i], errors[i].code, "deleted, but not all of its topics");
+			g->is_partial = true;
+		}
 		if (errors[i].code != 0 && failed++ == 0)
 			first = i;
 	}

@@ -11,6 +11,7 @@
 #include "client/admin_group.h"
 #include "client/partition_index.h"
 #include "client/peek.h"
+#include "format/place.h"
 
 struct groups_args {
 	struct cluster_args cluster;
@@ -60,6 +61,7 @@ struct groups_policy {
 	bool omits_unreadable_partitions; /* instead of showing them without an offset */
 
 	/* Resetting and deleting */
+	bool stops_at_failure;        /* in order, keeping the changes that precede it */
 	bool requires_reset_scope;    /* --all-topics is not the default */
 	bool selects_unlisted_groups; /* --all-groups includes those that --from-file lacks */
 	bool skips_missing_topics;    /* streams-reset continues without them */
@@ -236,13 +238,15 @@ bool streams_reads_topic(const struct group_view *view, struct str topic);
 /* Does its name say that Kafka Streams made it for this application? Others are never deleted. */
 bool streams_made_topic(struct arena *a, struct str application, struct str topic);
 /* Those that --delete-internal-topic and --delete-all-internal-topics mean; E_INVALID for one that
- * the application has not made for itself. */
+ * the application has not made for itself, E_NOT_FOUND for a named one that does not exist. */
 MUST_USE int streams_internal_topics(struct groups *g, const struct group_view *view,
 				     struct str **names, size_t *count, struct err *err);
-/* Returns the first error. `codes`, which may be NULL, gets the outcome of each topic that the
- * controller responded for. */
+/* Returns the first error. `codes` gets the outcome of each topic. */
 MUST_USE int streams_delete_topics(struct groups *g, const struct str *names, size_t count,
 				   int16_t *codes, struct err *err);
+/* Reports the topics without an error in `codes` as deleted, on stderr. */
+void streams_note_deleted(const struct groups *g, const struct str *names, const int16_t *codes,
+			  size_t count, bool is_dry);
 
 /* --describe --topology */
 MUST_USE int streams_describe_topologies(struct groups *g, int *code, struct err *err);
@@ -267,15 +271,28 @@ int position_cmp(const void *a, const void *b); /* by topic, partition */
 /* Sorts them and drops repeated partitions; returns how many are left. */
 size_t positions_sort_unique(struct position *items, size_t count);
 
-/* Where --to-earliest, --shift-by and the like send the group in these partitions. */
-MUST_USE int reset_scenario(struct groups *g, const struct group_view *group,
-			    struct position *items, size_t count, struct err *err);
-/* Offsets that are not in their partitions become the first or the last one there. */
-MUST_USE int reset_clamp(struct groups *g, struct position *items, size_t count, struct err *err);
+/* The position that --to-earliest, --to-datetime and the like name. For --shift-by it is the
+ * committed offset, and for --from-file none. */
+MUST_USE int reset_parse_target(const struct groups *g, struct place *out, struct err *err);
+/* Sets the group's new offsets in these partitions. Without a position, clamps those given. */
+MUST_USE int reset_resolve(struct groups *g, struct place to, const struct group_view *group,
+			   struct position *items, size_t count, struct err *err);
 
-/* The lines of --from-file: "topic,partition,offset" (null group, with `one_group` only) or
- * "group,topic,partition,offset". 0, E_USAGE or -errno. */
-MUST_USE int reset_file_read(struct groups *g, bool one_group, struct reset_row **out,
-			     size_t *count, struct err *err);
+/* ---- groups_csv.c --------------------------------------------------------------------------- */
+
+/* The lines of --from-file, sorted by group, topic, partition and line. */
+struct reset_file {
+	const struct reset_row **rows;
+	size_t count;
+};
+
+/* Reads "group,topic,partition,offset", and unless `default_group` is null also
+ * "topic,partition,offset". 0, E_USAGE or -errno. */
+MUST_USE int reset_file_read(struct groups *g, struct str default_group, struct reset_file *out,
+			     struct err *err);
+/* Gives the group's offsets, sorted, and returns their number. The last line of a partition wins,
+ * as in Apache's tool. Drops the lines of earlier groups, so groups must come in sorted order. */
+size_t reset_file_take(struct reset_file *file, struct str group, struct arena *a,
+		       struct position **out);
 
 #endif

@@ -1,6 +1,6 @@
 /* groups --reset-offsets. Each stage handles all groups with the same requests: read the groups,
- * select their partitions, compute the offsets, commit them. A group that fails before the last
- * stage ends the plan, and the groups before it are still reset. */
+ * select their partitions, compute the offsets. That is the plan, which a dry run prints and
+ * --execute commits. A group that fails is reported and dropped from it. */
 #include "cmd/groups/groups_int.h"
 
 #include "base/clock.h"
@@ -171,6 +171,7 @@ static int reset_check_partitions(const struct metadata_index *topics, const str
 struct reset_logs {
 	struct position *partitions, *starts, *ends, *by_time;
 	size_t count;
+	bool has_failed; /* a whole lookup, and with it every group */
 };
 
 static int reset_list_offsets(struct groups *g, struct position *items, size_t count, int64_t time,
@@ -203,6 +204,7 @@ static int reset_lookup_shared(struct groups *g, struct position *items, size_t 
 	if (!*all) {
 		*all = arena_memdup(g->arena, logs->partitions, logs->count * sizeof(**all));
 		rc = reset_list_offsets(g, *all, logs->count, time, err);
+		logs->has_failed = rc < 0;
 	}
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		const struct position *found =
@@ -227,7 +229,8 @@ static int reset_lookup(struct groups *g, struct position *items, size_t count, 
 	return rc;
 }
 
-int reset_clamp(struct groups *g, struct position *items, size_t count, struct err *err)
+/* Offsets outside of their logs move to the start or the end. */
+static int reset_clamp(struct groups *g, struct position *items, size_t count, struct err *err)
 {
 	struct position *first = arena_array(g->arena, count + 1, sizeof(*first));
 	struct position *last = arena_array(g->arena, count + 1, sizeof(*last));
@@ -344,22 +347,13 @@ static int reset_to_time(struct groups *g, int64_t time, struct position *items,
 	return rc;
 }
 
-/* --to */
-static int reset_to_place(struct groups *g, const struct group_view *group, struct position *items,
-			  size_t count, struct err *err)
+/* -N or +N */
+static int reset_to_relative(struct groups *g, struct place to, struct position *items,
+			     size_t count, struct err *err)
 {
-	struct position *ends = arena_array(g->arena, count + 1, sizeof(*ends));
-	struct place to;
-	int rc;
+	struct position *ends = arena_memdup(g->arena, items, count * sizeof(*items));
+	int rc = reset_lookup(g, items, count, OFFSET_BEGINNING, err);
 
-	if (place_parse(g->args->to, clock_wall_ms(), &to, err) < 0)
-		return err_add(err, E_USAGE, "--to");
-	if (to.kind == PLACE_STORED)
-		return reset_current(g, group, items, count, err);
-	if (to.kind == PLACE_TIME || to.kind == PLACE_STOP_TIME)
-		return reset_to_time(g, to.value, items, count, err);
-	memcpy(ends, items, count * sizeof(*items));
-	rc = reset_lookup(g, items, count, OFFSET_BEGINNING, err);
 	if (rc == 0)
 		rc = reset_lookup(g, ends, count, OFFSET_END, err);
 	for (size_t i = 0; rc == 0 && i < count; i++)
@@ -367,39 +361,58 @@ static int reset_to_place(struct groups *g, const struct group_view *group, stru
 	return rc < 0 ? rc : reset_clamp(g, items, count, err);
 }
 
-int reset_scenario(struct groups *g, const struct group_view *group, struct position *items,
-		   size_t count, struct err *err)
+int reset_parse_target(const struct groups *g, struct place *out, struct err *err)
 {
 	const struct groups_args *args = g->args;
 
-	if (args->to)
-		return reset_to_place(g, group, items, count, err);
-	if (args->to_earliest)
-		return reset_lookup(g, items, count, OFFSET_BEGINNING, err);
-	if (args->to_latest)
-		return reset_lookup(g, items, count, OFFSET_END, err);
-	if (args->to_current)
-		return reset_current(g, group, items, count, err);
-	if (groups_given(g->run, "shift-by"))
-		return reset_shift(g, group, items, count, err);
+	*out = (struct place){.kind = PLACE_NONE};
+	if (args->to && place_parse(args->to, clock_wall_ms(), out, err) < 0)
+		return err_add(err, E_USAGE, "--to");
+	if (args->to || args->from_file)
+		return 0;
 	if (args->to_datetime || args->by_duration) {
-		int64_t time = 0;
-		int rc = reset_parse_time(g, &time, err);
-
-		return rc < 0 ? rc : reset_to_time(g, time, items, count, err);
+		out->kind = PLACE_TIME;
+		return reset_parse_time(g, &out->value, err);
 	}
-	if (!opt_given(g->run, "to-offset") && !g->run->is_apache)
+	if (args->to_earliest)
+		out->kind = PLACE_BEGINNING;
+	else if (args->to_latest)
+		out->kind = PLACE_END;
+	else if (args->to_current || groups_given(g->run, "shift-by"))
+		out->kind = PLACE_STORED;
+	else if (opt_given(g->run, "to-offset"))
+		*out = (struct place){PLACE_OFFSET, args->to_offset};
+	else if (!g->run->is_apache)
 		return err_set(err, E_USAGE,
 			       "--reset-offsets requires --to POSITION, --shift-by or --from-file");
-	if (!opt_given(g->run, "to-offset"))
+	else
 		return err_set(
 			err, E_USAGE,
 			"Option '[reset-offsets]' requires one of the following "
 			"scenarios: [[to-offset], [to-datetime], [by-duration], [to-earliest], "
 			"[to-latest], [shift-by], [from-file], [to-current]]");
-	for (size_t i = 0; i < count; i++)
-		items[i].offset = args->to_offset;
-	return reset_clamp(g, items, count, err);
+	return 0;
+}
+
+int reset_resolve(struct groups *g, struct place to, const struct group_view *group,
+		  struct position *items, size_t count, struct err *err)
+{
+	switch (to.kind) {
+	case PLACE_NONE: return reset_clamp(g, items, count, err);
+	case PLACE_BEGINNING: return reset_lookup(g, items, count, OFFSET_BEGINNING, err);
+	case PLACE_END: return reset_lookup(g, items, count, OFFSET_END, err);
+	case PLACE_TIME:
+	case PLACE_STOP_TIME: return reset_to_time(g, to.value, items, count, err);
+	case PLACE_STORED:
+		if (groups_given(g->run, "shift-by"))
+			return reset_shift(g, group, items, count, err);
+		return reset_current(g, group, items, count, err);
+	case PLACE_OFFSET:
+		for (size_t i = 0; i < count; i++)
+			items[i].offset = to.value;
+		return reset_clamp(g, items, count, err);
+	default: return reset_to_relative(g, to, items, count, err);
+	}
 }
 
 /* ---- Each group --------------------------------------------------------------------------- */
@@ -445,12 +458,28 @@ struct reset_plan {
 	struct position *named; /* by --topic */
 	size_t named_count;
 	struct metadata_index topics;
-	/* The lines of --from-file for the groups that are still to come, by file_row_cmp(). */
-	const struct reset_row **file;
-	size_t file_count;
+	struct reset_file file;
+	bool skips_failures;    /* of single groups */
+	int failure_code;       /* the exit code of the first of them */
 	struct reset_row *rows; /* the result */
 	size_t count, cap;
 };
+
+/* Reports a group's failure and returns 0, or returns the error if it ends the plan. */
+static int reset_skip(struct groups *g, struct reset_plan *plan, struct str group, struct err *err)
+{
+	const char *subject = arena_printf(g->arena, "group %.*s ", STR(group));
+
+	if (!plan->skips_failures || err->code == E_INTERRUPTED)
+		return err->code;
+	if (strncmp(err_message(err), subject, strlen(subject)) != 0)
+		err_add(err, err->code, "group %.*s", STR(group));
+	print_error("%s: %s\n", g->run->name, err_message(err));
+	if (plan->failure_code == EXIT_OK)
+		plan->failure_code = help_exit_code(g->run, err);
+	*err = (struct err){0};
+	return 0;
+}
 
 static int reset_partitions(struct groups *g, const struct reset_plan *plan, struct reset_group *to,
 			    struct err *err)
@@ -479,39 +508,6 @@ static int reset_partitions(struct groups *g, const struct reset_plan *plan, str
 	return rc;
 }
 
-/* By group, topic, partition and line. */
-static int file_row_cmp(const void *a, const void *b)
-{
-	const struct reset_row *x = *(const struct reset_row *const *)a;
-	const struct reset_row *y = *(const struct reset_row *const *)b;
-	int order = str_cmp(x->group, y->group);
-
-	if (order == 0)
-		order = str_cmp(x->topic, y->topic);
-	if (order == 0)
-		order = (x->partition > y->partition) - (x->partition < y->partition);
-	return order ? order : (x > y) - (x < y);
-}
-
-static int reset_load_file(struct groups *g, const struct group_view *views, size_t count,
-			   struct reset_plan *plan, struct err *err)
-{
-	struct reset_row *rows;
-	int rc = reset_file_read(g, count == 1 && !g->args->all_groups, &rows, &plan->file_count,
-				 err);
-
-	if (rc < 0)
-		return rc;
-	plan->file = arena_array(g->arena, plan->file_count + 1, sizeof(const struct reset_row *));
-	for (size_t i = 0; i < plan->file_count; i++) {
-		if (str_is_null(rows[i].group))
-			rows[i].group = views[0].id;
-		plan->file[i] = &rows[i];
-	}
-	qsort(plan->file, plan->file_count, sizeof(const struct reset_row *), file_row_cmp);
-	return 0;
-}
-
 /* For --all-groups: keeps the groups that the file has lines for, and reports the groups of the
  * file that do not exist, or that are left out although --type did not ask for that. */
 static int reset_select_by_file(struct groups *g, const struct reset_plan *plan,
@@ -524,10 +520,10 @@ static int reset_select_by_file(struct groups *g, const struct reset_plan *plan,
 	if (rc < 0)
 		return rc;
 	qsort(all, all_count, sizeof(*all), str_order);
-	for (size_t i = 0; i < plan->file_count; i++) {
-		struct str id = plan->file[i]->group;
+	for (size_t i = 0; i < plan->file.count; i++) {
+		struct str id = plan->file.rows[i]->group;
 
-		if (i > 0 && str_eq(plan->file[i - 1]->group, id))
+		if (i > 0 && str_eq(plan->file.rows[i - 1]->group, id))
 			continue;
 		while (next < *count && str_cmp(views[next].id, id) < 0)
 			next++;
@@ -550,34 +546,13 @@ static int reset_select_by_file(struct groups *g, const struct reset_plan *plan,
 	return 0;
 }
 
-/* The lines of the file that are this group's; groups come in sorted order. The last line of a
- * partition wins, as in Apache's tool. */
-static int reset_from_file(struct groups *g, const struct group_view *view, struct reset_plan *plan,
-			   struct position **out, size_t *count, struct err *err)
+static int reset_from_file(struct groups *g, struct reset_plan *plan, struct reset_group *to,
+			   struct err *err)
 {
-	const struct str group = view->id;
-	struct position *items;
-	size_t row_count = 0;
-
-	for (; plan->file_count > 0 && str_cmp(plan->file[0]->group, group) < 0; plan->file++)
-		plan->file_count--;
-	while (row_count < plan->file_count && str_eq(plan->file[row_count]->group, group))
-		row_count++;
-	items = *out = arena_array(g->arena, row_count + 1, sizeof(*items));
-	*count = 0;
-	for (size_t i = 0; i < row_count; i++) {
-		struct position p = {.topic = plan->file[i]->topic,
-				     .partition = plan->file[i]->partition,
-				     .offset = plan->file[i]->offset,
-				     .leader_epoch = -1};
-
-		if (*count == 0 || position_cmp(&items[*count - 1], &p) != 0)
-			++*count;
-		items[*count - 1] = p;
-	}
-	if (*count == 0)
-		return groups_report(g, (struct problem){PROBLEM_NOT_IN_FILE, .group = view}, err);
-	return 0;
+	to->count = reset_file_take(&plan->file, to->view->id, g->arena, &to->items);
+	if (to->count > 0)
+		return 0;
+	return groups_report(g, (struct problem){PROBLEM_NOT_IN_FILE, .group = to->view}, err);
 }
 
 /* ---- The stages --------------------------------------------------------------------------- */
@@ -603,33 +578,26 @@ static int reset_read(struct groups *g, struct group_view *views, size_t count, 
 }
 
 static int reset_select(struct groups *g, const struct group_view *views, size_t count,
-			struct reset_plan *plan, int *code, struct err *err)
+			struct reset_plan *plan, struct err *err)
 {
 	plan->groups = arena_array(g->arena, count + 1, sizeof(*plan->groups));
 	for (const struct group_view *view = views; view < views + count; view++) {
 		struct reset_group to = {.view = view};
 		int rc = reset_is_inactive(g, view, err);
 
-		/* One group in use does not keep the others from being reset. */
-		if (rc == E_INVALID && count > 1) {
-			print_error("%s: %s; its offset is unchanged\n", g->run->name,
-				    err_message(err));
-			rc = 0;
-		}
-		if (rc == 0) {
-			*code = EXIT_FAILED;
+		if (rc == 0)
 			continue;
-		}
 		if (rc > 0 && g->args->from_file)
-			rc = reset_from_file(g, view, plan, &to.items, &to.count, err);
+			rc = reset_from_file(g, plan, &to, err);
 		else if (rc > 0)
 			rc = reset_partitions(g, plan, &to, err);
 		if (rc == 0)
 			rc = streams_internal_topics(g, view, &to.internal_topics,
 						     &to.internal_count, err);
-		if (rc < 0)
+		if (rc == 0)
+			plan->groups[plan->group_count++] = to;
+		else if (reset_skip(g, plan, view->id, err) < 0)
 			return rc;
-		plan->groups[plan->group_count++] = to;
 	}
 	return 0;
 }
@@ -666,14 +634,17 @@ static int reset_check(struct groups *g, struct reset_plan *plan, struct err *er
 	size_t count = 0;
 	int rc;
 
-	if (g->args->from_file || plan->group_count == 0)
+	/* The lookup waits for the leaders of a file's partitions, unless that holds up others. */
+	if ((g->args->from_file && !plan->skips_failures) || plan->group_count == 0)
 		return 0;
 	rc = plan->named ? 0 : reset_read_topics(g, plan, err);
-	while (rc == 0 && count < plan->group_count) {
-		const struct reset_group *group = &plan->groups[count];
+	for (size_t i = 0; rc == 0 && i < plan->group_count; i++) {
+		const struct reset_group group = plan->groups[i];
 
-		rc = reset_check_partitions(&plan->topics, group->items, group->count, err);
-		count += rc == 0;
+		if (reset_check_partitions(&plan->topics, group.items, group.count, err) == 0)
+			plan->groups[count++] = group;
+		else
+			rc = reset_skip(g, plan, group.view->id, err);
 	}
 	plan->group_count = count;
 	return rc;
@@ -682,25 +653,27 @@ static int reset_check(struct groups *g, struct reset_plan *plan, struct err *er
 static int reset_compute(struct groups *g, struct reset_plan *plan, struct err *err)
 {
 	struct reset_logs logs = reset_logs_of(g, plan);
+	struct place to = {0};
 	size_t count = 0;
-	int rc = 0;
+	int rc = plan->group_count > 0 ? reset_parse_target(g, &to, err) : 0;
 
 	g->logs = &logs;
-	while (rc == 0 && count < plan->group_count) {
-		const struct reset_group *group = &plan->groups[count];
+	for (size_t i = 0; rc == 0 && i < plan->group_count; i++) {
+		const struct reset_group group = plan->groups[i];
 
-		if (g->args->from_file)
-			rc = reset_clamp(g, group->items, group->count, err);
-		else
-			rc = reset_scenario(g, group->view, group->items, group->count, err);
-		count += rc == 0;
+		rc = reset_resolve(g, to, group.view, group.items, group.count, err);
+		if (rc == 0)
+			plan->groups[count++] = group;
+		else if (!logs.has_failed)
+			rc = reset_skip(g, plan, group.view->id, err);
 	}
 	g->logs = NULL;
 	plan->group_count = count;
 	return rc;
 }
 
-/* Keeps the groups whose offsets were accepted. Returns the first failure and reports the rest. */
+/* A coordinator may refuse only some offsets of a group, which then have an `error`. The group
+ * stays in the plan with the others, but keeps its internal topics. */
 static int reset_commit(struct groups *g, struct reset_plan *plan, struct err *err)
 {
 	size_t count = plan->group_count;
@@ -720,18 +693,24 @@ static int reset_commit(struct groups *g, struct reset_plan *plan, struct err *e
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; i < count; i++) {
+		struct reset_group group = plan->groups[i];
 		struct err *why = &commits[i].error;
 
-		for (size_t n = 0; !why->code && n < commits[i].count; n++)
-			if (commits[i].offsets[n].error != KERR_NONE)
-				reset_refused(g, &commits[i].offsets[n], why);
-		if (!why->code) {
-			plan->groups[plan->group_count++] = plan->groups[i];
-		} else if (rc == 0) {
+		if (why->code)
+			group.count = 0;
+		for (size_t n = 0; !why->code && n < group.count; n++)
+			if (group.items[n].error != KERR_NONE)
+				reset_refused(g, &group.items[n], why);
+		if (why->code)
+			group.internal_count = 0;
+		plan->groups[plan->group_count++] = group;
+		if (!why->code || reset_skip(g, plan, group.view->id, why) == 0)
+			continue;
+		if (rc == 0) {
 			*err = *why;
 			rc = why->code;
 		} else {
-			print_error("%s: group %.*s: %s\n", g->run->name, STR(commits[i].group),
+			print_error("%s: group %.*s: %s\n", g->run->name, STR(group.view->id),
 				    err_message(why));
 		}
 	}
@@ -742,6 +721,8 @@ static int reset_delete_topics(struct groups *g, const struct reset_plan *plan, 
 {
 	size_t max = 1, count = 0;
 	struct str *topics;
+	int16_t *codes;
+	int rc;
 
 	for (size_t i = 0; i < plan->group_count; i++)
 		max += plan->groups[i].internal_count;
@@ -749,25 +730,32 @@ static int reset_delete_topics(struct groups *g, const struct reset_plan *plan, 
 	for (size_t i = 0; i < plan->group_count; i++)
 		for (size_t n = 0; n < plan->groups[i].internal_count; n++)
 			topics[count++] = plan->groups[i].internal_topics[n];
-	return streams_delete_topics(g, topics, count, NULL, err);
+	codes = arena_array(g->arena, max, sizeof(*codes));
+	rc = g->args->execute ? streams_delete_topics(g, topics, count, codes, err) : 0;
+	streams_note_deleted(g, topics, codes, count, !g->args->execute);
+	return rc;
 }
 
-/* A later stage sees only the groups before a failed one, so its error takes precedence. */
+/* Apache's tools still reset the groups before the one that ends the plan. A later stage sees only
+ * those, so its error takes precedence. */
 static int reset_run(struct groups *g, const struct group_view *views, size_t count,
-		     struct reset_plan *plan, int *code, struct err *err)
+		     struct reset_plan *plan, struct err *err)
 {
-	bool has_failed = reset_select(g, views, count, plan, code, err) < 0;
+	bool has_failed = reset_select(g, views, count, plan, err) < 0;
 
 	has_failed |= reset_check(g, plan, err) < 0;
 	has_failed |= reset_compute(g, plan, err) < 0;
-	if (g->args->execute) {
+	if (has_failed && !g->policy.stops_at_failure)
+		return err->code;
+	if (g->args->execute)
 		has_failed |= reset_commit(g, plan, err) < 0;
-		has_failed |= reset_delete_topics(g, plan, err) < 0;
-	}
+	has_failed |= reset_delete_topics(g, plan, err) < 0;
 	for (size_t i = 0; i < plan->group_count; i++) {
 		for (size_t n = 0; n < plan->groups[i].count; n++) {
 			const struct position *p = &plan->groups[i].items[n];
 
+			if (p->error != KERR_NONE)
+				continue;
 			plan->rows = grow_array(plan->rows, plan->count, &plan->cap,
 						sizeof(*plan->rows));
 			plan->rows[plan->count++] = (struct reset_row){
@@ -799,23 +787,32 @@ int groups_reset(struct groups *g, int *code, struct err *err)
 	struct group_view *views;
 	size_t count = 0;
 	int rc = groups_selected(g, &views, &count, err);
+	bool is_single = count == 1 && !g->args->all_groups;
 
+	plan.skips_failures = count > 1 && !g->policy.stops_at_failure;
 	if (rc == 0 && g->args->from_file)
-		rc = reset_load_file(g, views, count, &plan, err);
+		rc = reset_file_read(g, is_single ? views[0].id : STR_NULL, &plan.file, err);
 	if (rc == 0 && g->args->from_file && g->args->all_groups &&
 	    !g->policy.selects_unlisted_groups)
 		rc = reset_select_by_file(g, &plan, views, &count, code, err);
 	if (rc == 0 && !g->args->from_file && g->args->topics.count > 0)
 		rc = groups_topic_args(g, &plan.named, &plan.named_count, &plan.topics, err);
+	if (rc == 0 && plan.named && plan.skips_failures)
+		rc = reset_check_topics(g, plan.named, plan.named_count, err);
 	if (rc == 0)
 		rc = reset_read(g, views, count, err);
 	if (rc == 0)
 		rc = groups_check_reset_operands(g, views, count, err);
 	if (rc == 0)
-		rc = reset_run(g, views, count, &plan, code, err);
-	/* After a failure, show the groups that have been reset. */
-	if (rc == 0 || (g->args->execute && plan.count > 0 && !g->policy.requires_complete_results))
-		reset_print(g, &plan, g->args->all_groups || count != 1);
+		rc = reset_run(g, views, count, &plan, err);
+	if (rc < 0 && plan.count > 0 && !g->policy.stops_at_failure) {
+		plan.failure_code = help_failure(g->run, err);
+		rc = 0;
+	}
+	if (plan.failure_code != EXIT_OK)
+		*code = plan.count > 0 ? EXIT_PARTIAL : plan.failure_code;
+	if (rc == 0)
+		reset_print(g, &plan, !is_single);
 	free(plan.rows);
 	return rc;
 }

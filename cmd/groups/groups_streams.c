@@ -4,6 +4,8 @@
 #include "cmd/groups/groups_int.h"
 
 #include "base/mem.h"
+#include "client/admin.h"
+#include "output/print.h"
 
 #include <string.h>
 
@@ -59,6 +61,31 @@ bool streams_made_topic(struct arena *a, struct str application, struct str topi
 	       str_ends_with(topic, "-subscription-response-topic") || is_join_topic(a, topic);
 }
 
+/* A topology still lists the topics that an earlier reset has deleted. The first names are those
+ * of --delete-internal-topic, which must exist. */
+static int topics_drop_missing(struct groups *g, struct str *names, size_t *count, struct err *err)
+{
+	struct metadata_response *metadata;
+	struct metadata_index index;
+	size_t kept = 0;
+	int rc = admin_metadata(g->client, names, *count, g->arena, &metadata, err);
+
+	if (rc < 0)
+		return rc;
+	index = metadata_index_of(g->arena, metadata);
+	for (size_t i = 0; i < *count; i++) {
+		const struct metadata_response_topic *t = metadata_index_topic(&index, names[i]);
+
+		if (t && t->error_code != KERR_UNKNOWN_TOPIC_OR_PARTITION)
+			names[kept++] = names[i];
+		else if (i < g->args->internal_topics.count)
+			return err_set(err, E_NOT_FOUND, "topic %.*s does not exist",
+				       STR(names[i]));
+	}
+	*count = kept;
+	return 0;
+}
+
 int streams_internal_topics(struct groups *g, const struct group_view *view, struct str **out,
 			    size_t *count, struct err *err)
 {
@@ -80,7 +107,14 @@ int streams_internal_topics(struct groups *g, const struct group_view *view, str
 		    !streams_reads_topic(view, topic) && !topic_is_in(topic, names, *count))
 			names[(*count)++] = topic;
 	}
-	return 0;
+	if (g->args->all_internal_topics && view->type != GROUP_STREAMS)
+		print_error(
+			"%s: warning: --delete-all-internal-topics has no effect on %.*s, which "
+			"is not a streams group: use kavka streams-reset\n",
+			g->run->name, STR(view->id));
+	if (*count == 0 || g->policy.stops_at_failure)
+		return 0;
+	return topics_drop_missing(g, names, count, err);
 }
 
 int streams_delete_topics(struct groups *g, const struct str *names, size_t count, int16_t *codes,
@@ -95,8 +129,10 @@ int streams_delete_topics(struct groups *g, const struct str *names, size_t coun
 	request->timeout_ms = (int32_t)g->args->timeout_ms;
 	request->topics = WIRE_ARRAY(g->arena, delete_topics_request_delete_topic_state, count);
 	request->topics_count = (int32_t)count;
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
 		request->topics[i].name = names[i];
+		codes[i] = KERR_UNKNOWN_SERVER_ERROR;
+	}
 	rc = client_call(g->client, TO_CONTROLLER, API_DELETE_TOPICS, request, g->arena,
 			 (void **)&response, NULL, err);
 	if (rc < 0)
@@ -105,7 +141,7 @@ int streams_delete_topics(struct groups *g, const struct str *names, size_t coun
 		const struct delete_topics_response_deletable_topic_result *r =
 			&response->responses[i];
 
-		for (size_t n = 0; codes && n < count; n++)
+		for (size_t n = 0; n < count; n++)
 			if (str_eq(names[n], r->name))
 				codes[n] = r->error_code;
 		if (rc == 0 && r->error_code != KERR_NONE)
@@ -113,4 +149,13 @@ int streams_delete_topics(struct groups *g, const struct str *names, size_t coun
 				     "internal topic %.*s", STR(r->name));
 	}
 	return rc;
+}
+
+void streams_note_deleted(const struct groups *g, const struct str *names, const int16_t *codes,
+			  size_t count, bool is_dry)
+{
+	for (size_t i = 0; i < count && !g->policy.omits_advice; i++)
+		if (codes[i] == KERR_NONE)
+			output_note(g->run, "%s internal topic %.*s",
+				    is_dry ? "would delete" : "deleted", STR(names[i]));
 }

@@ -1,7 +1,8 @@
 /* streams-reset: reset a Kafka Streams application (kafka-streams-application-reset).
  *
  * Resets the group's offsets in the application's input topics and deletes its internal topics.
- * These are recognized by name, so the group need not list them. */
+ * These are recognized by name, so the group need not list them. Nothing changes until the whole
+ * plan is known, except that Apache's tool begins by removing the members. */
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/notice.h"
 #include "cmd/groups/groups_int.h"
@@ -21,6 +22,14 @@
 #define TIMEOUT_MS 30000
 /* Members that remain after this many removals are alive and rejoining. */
 #define REMOVALS_MAX 3
+
+struct application_plan {
+	struct group_view group;
+	struct position *offsets; /* of the input topics, then of the intermediate ones */
+	size_t offset_count;
+	struct opt_list internal_topics;
+	bool has_changed; /* an offset or a topic */
+};
 
 static int streams_reset_run(struct run *run, void *args);
 static int streams_reset_refuse(const struct run *run, const struct err *err);
@@ -266,8 +275,10 @@ static int members_remove(struct groups *g, const struct group_view *group, stru
 		       : rc;
 }
 
-/* Describes the group, which need not exist but must be empty. --force removes its members. */
-static int members_check(struct groups *g, struct group_view *group, struct err *err)
+/* Describes the group, which need not exist but must be empty. --force removes its members, or
+ * if `is_planning` accepts them. LeaveGroup does not apply to a streams group. */
+static int members_check(struct groups *g, struct group_view *group, bool is_planning,
+			 struct err *err)
 {
 	struct str id = str_of(g->args->application);
 
@@ -284,9 +295,9 @@ static int members_check(struct groups *g, struct group_view *group, struct err 
 			return rc;
 		}
 		if (group->member_count == 0 ||
-		    (g->args->force && g->args->dry_run && !g->policy.ignores_dry_run))
+		    (g->args->force && is_planning && group->type != GROUP_STREAMS))
 			return 0;
-		if (!g->args->force || removals == REMOVALS_MAX)
+		if (!g->args->force || is_planning || removals == REMOVALS_MAX)
 			return groups_report(
 				g, (struct problem){PROBLEM_GROUP_ACTIVE, .group = group}, err);
 		if (removals == 0)
@@ -334,9 +345,11 @@ static struct position *offsets_partitions(struct groups *g, const struct metada
 static int offsets_from_file(struct groups *g, struct position *items, size_t count,
 			     struct err *err)
 {
-	struct reset_row *rows;
+	const struct str application = str_of(g->args->application);
+	struct reset_file file;
+	struct position *rows;
 	size_t row_count;
-	int rc = reset_file_read(g, true, &rows, &row_count, err);
+	int rc = reset_file_read(g, application, &file, err);
 
 	if (g->run->is_apache && rc == E_USAGE)
 		return err_set(err, rc,
@@ -344,9 +357,12 @@ static int offsets_from_file(struct groups *g, struct position *items, size_t co
 			       "format `TOPIC,PARTITION,OFFSET`.");
 	if (rc < 0)
 		return rc;
+	row_count = reset_file_take(&file, application, g->arena, &rows);
+	if (row_count == 0)
+		return err_set(err, E_INVALID, "%s has no offsets for group %.*s",
+			       g->args->from_file, STR(application));
 	for (size_t i = 0; i < row_count; i++) {
-		struct position wanted = {.topic = rows[i].topic, .partition = rows[i].partition};
-		struct position *p = bsearch(&wanted, items, count, sizeof(*items), position_cmp);
+		struct position *p = bsearch(&rows[i], items, count, sizeof(*items), position_cmp);
 
 		if (!p)
 			return err_set(err, E_INVALID, "%s: %.*s-%d is not in an input topic",
@@ -357,24 +373,23 @@ static int offsets_from_file(struct groups *g, struct position *items, size_t co
 		if (items[i].offset == OFFSET_NONE)
 			return err_set(err, E_INVALID, "%s has no offset for %.*s-%d",
 				       g->args->from_file, STR(items[i].topic), items[i].partition);
-	return reset_clamp(g, items, count, err);
+	return 0;
 }
 
-static void offsets_print(struct groups *g, const struct position *items, size_t count)
+static int offsets_resolve(struct groups *g, const struct group_view *group, struct position *items,
+			   size_t count, struct err *err)
 {
-	struct reset_row *rows = arena_array(g->arena, count + 1, sizeof(*rows));
+	struct place to;
+	int rc = reset_parse_target(g, &to, err);
 
-	for (size_t i = 0; i < count; i++) {
-		rows[i] = (struct reset_row){str_of(g->args->application), items[i].topic,
-					     items[i].partition, items[i].offset};
-		if (g->format == OUTPUT_TEXT)
-			print_text("Topic: %.*s Partition: %d Offset: %" PRId64 "\n",
-				   STR(items[i].topic), items[i].partition, items[i].offset);
-	}
-	if (g->format == OUTPUT_JSON)
-		groups_print_reset_json(rows, (unsigned)count, !g->args->dry_run);
-	else if (g->format == OUTPUT_TABLE)
-		groups_print_reset_table(g->arena, rows, (unsigned)count);
+	if (rc == 0 && g->args->from_file)
+		rc = offsets_from_file(g, items, count, err);
+	if (rc == 0)
+		rc = reset_resolve(g, to, group, items, count, err);
+	for (size_t i = 0; rc == 0 && g->format == OUTPUT_TEXT && i < count; i++)
+		print_text("Topic: %.*s Partition: %d Offset: %" PRId64 "\n", STR(items[i].topic),
+			   items[i].partition, items[i].offset);
+	return rc;
 }
 
 /* 0, or the error of the first partition that has one. */
@@ -387,19 +402,34 @@ static int offsets_check(const struct position *items, size_t count, struct err 
 	return 0;
 }
 
-static int offsets_commit(struct groups *g, struct position *items, size_t count, struct err *err)
+/* Commits the offsets unless this is a dry run. JSON and tables list those that were accepted. */
+static int offsets_apply(struct groups *g, struct application_plan *plan, struct err *err)
 {
-	struct str application = str_of(g->args->application);
-	int rc = offsets_check(items, count, err);
+	struct reset_row *rows = arena_array(g->arena, plan->offset_count, sizeof(*rows));
+	const struct str id = plan->group.id;
+	unsigned count = 0;
+	int rc = 0;
 
-	if (rc < 0 || count == 0 || g->args->dry_run)
+	if (!g->args->dry_run)
+		rc = admin_group_commit(g->client, id, plan->offsets, plan->offset_count, err);
+	if (rc < 0)
 		return rc;
-	rc = admin_group_commit(g->client, application, items, count, err);
-	return rc < 0 ? rc : offsets_check(items, count, err);
+	for (const struct position *p = plan->offsets; p < plan->offsets + plan->offset_count; p++)
+		if (p->error == KERR_NONE)
+			rows[count++] = (struct reset_row){id, p->topic, p->partition, p->offset};
+	plan->has_changed = count > 0;
+	if (g->format == OUTPUT_JSON)
+		groups_print_reset_json(rows, count, !g->args->dry_run);
+	else if (g->format == OUTPUT_TABLE)
+		groups_print_reset_table(g->arena, rows, count);
+	rc = offsets_check(plan->offsets, plan->offset_count, err);
+	if (rc == 0)
+		output_say("Done.\n");
+	return rc;
 }
 
-static int offsets_reset(struct groups *g, const struct group_view *group,
-			 const struct metadata_response *m, int *code, struct err *err)
+static int offsets_plan(struct groups *g, struct application_plan *plan,
+			const struct metadata_response *m, int *code, struct err *err)
 {
 	static const struct opt_list none = {0};
 	const struct groups_args *args = g->args;
@@ -441,10 +471,7 @@ static int offsets_reset(struct groups *g, const struct group_view *group,
 		output_say("Following input topics offsets will be reset to (for consumer group "
 			   "%s)\n",
 			   args->application);
-		rc = args->from_file ? offsets_from_file(g, inputs, input_count, err)
-				     : reset_scenario(g, group, inputs, input_count, err);
-		if (rc == 0)
-			offsets_print(g, inputs, input_count);
+		rc = offsets_resolve(g, &plan->group, inputs, input_count, err);
 	}
 	if (rc == 0 && other_count > 0) {
 		output_say("Following intermediate topics offsets will be reset to end (for "
@@ -457,20 +484,20 @@ static int offsets_reset(struct groups *g, const struct group_view *group,
 		}
 		rc = admin_offsets(g->client, others, other_count, false, NULL, err);
 	}
-	if (rc == 0)
-		rc = offsets_commit(g, inputs, input_count, err);
-	if (rc == 0)
-		rc = offsets_commit(g, others, other_count, err);
-	if (rc == 0)
-		output_say("Done.\n");
-	return rc;
+	plan->offset_count = input_count + other_count;
+	plan->offsets = arena_array(g->arena, plan->offset_count, sizeof(*inputs));
+	memcpy(plan->offsets, inputs, input_count * sizeof(*inputs));
+	memcpy(plan->offsets + input_count, others, other_count * sizeof(*others));
+	return rc < 0 ? rc : offsets_check(others, other_count, err);
 }
 
 /* ---- The run ------------------------------------------------------------------------------ */
 
-static int internal_topics_delete(struct groups *g, const struct opt_list *topics, struct err *err)
+static int internal_topics_delete(struct groups *g, struct application_plan *plan, struct err *err)
 {
+	const struct opt_list *topics = &plan->internal_topics;
 	struct str *names = arena_array(g->arena, topics->count + 1, sizeof(*names));
+	int16_t *codes = arena_array(g->arena, topics->count + 1, sizeof(*codes));
 	int rc;
 
 	output_say("Deleting %s internal topics %s\n",
@@ -478,10 +505,15 @@ static int internal_topics_delete(struct groups *g, const struct opt_list *topic
 		   topics_text(g->arena, topics));
 	for (unsigned i = 0; i < topics->count; i++)
 		names[i] = str_of(topics->items[i]);
-	rc = g->args->dry_run ? 0 : streams_delete_topics(g, names, topics->count, NULL, err);
-	for (unsigned i = 0; rc == 0 && g->format == OUTPUT_JSON && i < topics->count; i++) {
+	rc = g->args->dry_run ? 0 : streams_delete_topics(g, names, topics->count, codes, err);
+	if (rc < 0)
+		streams_note_deleted(g, names, codes, topics->count, false);
+	for (unsigned i = 0; i < topics->count; i++) {
 		struct json_out j = {0};
 
+		plan->has_changed |= codes[i] == KERR_NONE;
+		if (codes[i] != KERR_NONE || g->format != OUTPUT_JSON)
+			continue;
 		json_out_open(&j, NULL, '{');
 		json_out_text(&j, "internalTopic", topics->items[i]);
 		json_out_bool(&j, "deleted", !g->args->dry_run);
@@ -494,32 +526,41 @@ static int internal_topics_delete(struct groups *g, const struct opt_list *topic
 static int application_reset(struct groups *g, int *code, struct err *err)
 {
 	struct metadata_response *metadata = NULL;
-	struct opt_list internal_topics = {0};
-	struct group_view group;
+	struct application_plan plan = {0};
 	const char *change = arena_printf(
 		g->arena, "reset the offsets of application %s and delete its internal topics",
 		g->args->application);
 	int rc = g->args->dry_run ? 0 : guard_announce(g->client, change, true, err);
 
 	if (rc == 0)
-		rc = members_check(g, &group, err);
+		rc = members_check(g, &plan.group, !g->policy.ignores_dry_run, err);
 	if (rc == 0)
 		rc = admin_metadata(g->client, NULL, 0, g->arena, &metadata, err);
 	if (rc == 0)
-		rc = topics_internal(g, metadata, &internal_topics, err);
+		rc = topics_internal(g, metadata, &plan.internal_topics, err);
 	if (rc < 0)
 		return rc;
 	if (g->args->dry_run)
 		output_say("----Dry run displays the actions which will be performed when running "
 			   "Streams Reset Tool----\n");
-	rc = offsets_reset(g, &group, metadata, code, err);
+	rc = offsets_plan(g, &plan, metadata, code, err);
+	if (rc == 0 && plan.group.member_count > 0 && g->args->dry_run)
+		output_note(g->run, "would remove the members of group %s", g->args->application);
+	else if (rc == 0 && plan.group.member_count > 0)
+		rc = members_check(g, &plan.group, false, err);
+	if (rc == 0 && plan.offset_count > 0)
+		rc = offsets_apply(g, &plan, err);
 	if (rc < 0 && err->code != E_KAFKA && g->run->is_apache)
 		print_error("ERROR: Resetting offsets failed.\n");
 	if (rc == 0)
-		rc = internal_topics_delete(g, &internal_topics, err);
+		rc = internal_topics_delete(g, &plan, err);
 	if (rc == 0)
 		output_say("Done.\n");
-	return rc;
+	if (rc == 0 || !plan.has_changed || g->policy.stops_at_failure)
+		return rc;
+	help_failure(g->run, err);
+	*code = EXIT_PARTIAL;
+	return 0;
 }
 
 static int streams_reset_check(const struct run *run, struct groups_args *args, struct err *err)
@@ -539,6 +580,9 @@ static int streams_reset_check(const struct run *run, struct groups_args *args, 
 				return err->code;
 		has_place |= opt_given(run, places[i]);
 	}
+	if (has_place && args->topics.count == 0 && !run->is_apache)
+		print_error("%s: warning: the position has no effect without --input-topics\n",
+			    run->name);
 	if (!has_place)
 		args->to_earliest = true;
 	args->timeout_ms = TIMEOUT_MS;
@@ -578,8 +622,8 @@ static int streams_reset_run(struct run *run, void *data)
 	int rc, code = EXIT_OK;
 
 	if (output_format(&args->output, &g.format, &err) < 0 ||
-	    streams_reset_check(run, args, &err) < 0 ||
 	    topics_split(run, NULL, &args->topics, &err) < 0 ||
+	    streams_reset_check(run, args, &err) < 0 ||
 	    topics_split(run, NULL, &args->intermediate_topics, &err) < 0 ||
 	    topics_split(run, "internal-topics", &args->internal_topics, &err) < 0)
 		return help_usage(run, &err);

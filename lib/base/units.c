@@ -216,6 +216,23 @@ static void warn_of_seconds(int64_t ms)
 			 ms, ms);
 }
 
+/* The digits of `date +%Y%m%d`, alone or with %H%M or %H%M%S, are far from any recent timestamp. */
+static void warn_of_date(const char *digits)
+{
+	size_t len = strlen(digits);
+	char date[40];
+	int64_t ms;
+
+	if ((len != 8 && len != 12 && len != 14) || strncmp(digits, "20", 2) != 0)
+		return;
+	snprintf(date, sizeof(date), "%.4s-%.2s-%.2sT%.2s:%.2s:%.2s", digits, digits + 4,
+		 digits + 6, len > 8 ? digits + 8 : "00", len > 8 ? digits + 10 : "00",
+		 len > 12 ? digits + 12 : "00");
+	if (java_time_parse(date, &ms, NULL) == 0)
+		say_warn("%s is read as milliseconds after 1970; if this is a date, write %.*s",
+			 digits, len > 8 ? (int)sizeof(date) : (int)DATE_LEN, date);
+}
+
 int time_parse(const char *text, int64_t now_ms, int64_t *ms, struct err *err)
 {
 	char date[40];
@@ -223,6 +240,7 @@ int time_parse(const char *text, int64_t now_ms, int64_t *ms, struct err *err)
 
 	if (take_milliseconds(text, ms)) {
 		warn_of_seconds(*ms);
+		warn_of_date(text);
 		return 0;
 	}
 	if (strcasecmp(text, "now") == 0) {

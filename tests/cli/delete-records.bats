@@ -100,3 +100,17 @@ before()
 	[[ $status == [36] ]]
 	[ "${#lines[@]}" -eq 10000 ]
 }
+
+@test "delete-records: a dry run predicts the refusal of a compacted topic, and -1 warns" {
+	improvement
+	"$KAVKA_BIN" topics create -b "$BROKER" "$T-c" --config cleanup.policy=compact --wait
+	local own=("$KAVKA_BIN" delete-records -b "$BROKER" -t "$T" -t "$T-c" --before -1 --json)
+
+	run -7 --separate-stderr "${own[@]}" --dry-run
+	local planned=$output
+
+	run -7 --separate-stderr "${own[@]}"
+	out "$planned"
+	out_has '"lowWatermark":10'
+	err_has "it deletes all records"
+}

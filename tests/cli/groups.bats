@@ -544,3 +544,38 @@ own()
 	own reset --all-groups --from-file plan.csv --execute
 	expect 5
 }
+
+@test "groups: a group that cannot be reset does not stop the others, in a dry run either" {
+	improvement
+	seq 1 10 | put "$T"
+	own reset "$T-a" "$T-c" --topic "$T" --to 5 --execute
+	printf '%s\n' "$T-a,$T,0,3" "$T-b,$T-gone,0,3" "$T-c,$T,0,3" >plan.csv
+	for words in "--topic $T --shift-by -2" "--from-file plan.csv"; do
+		for mode in --dry-run --execute; do
+			own reset "$T"-{a,b,c} $words $mode --export
+			expect 7
+			out "$T-a,$T,0,3"$'\n'"$T-c,$T,0,3"
+			err_has "group $T-b: "
+		done
+	done
+	own reset "$T-c" --to-current --export
+	out "$T,0,3"
+	own reset "$T"-{b,d} --from-file plan.csv --execute
+	expect 5
+}
+
+@test "groups: options that have no effect, and a date without dashes, get a warning" {
+	improvement
+	seq 1 10 | put "$T"
+	own reset "$T" "$T-b" --topic "$T" --to-datetime 20261229 --execute
+	expect 0
+	[ "$(grep -c 'milliseconds.*write 2026-12-29$' <<<"$stderr")" = 1 ]
+	echo "$T,0,3" >plan.csv
+	own reset "$T" --topic other --from-file plan.csv
+	err_has "--topic has no effect with --from-file"
+	for words in "reset --to-earliest" "delete --dry-run" delete; do
+		own $words "$T" --delete-all-internal-topics
+		expect 0
+		err_has "not a streams group: use kavka streams-reset"
+	done
+}

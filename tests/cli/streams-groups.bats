@@ -200,3 +200,19 @@ own()
 	run topics --list
 	[[ "$output" != *"$T-store-changelog"* ]] || { show; false; }
 }
+
+@test "groups: a dry run lists the internal topics that still exist" {
+	improvement
+	stopped_group
+	for words in "reset --to-earliest" delete; do
+		own $words "$T" --delete-all-internal-topics --dry-run
+		expect 0
+		err_has "would delete internal topic $T-store-changelog"
+	done
+	"$KAVKA_BIN" topics delete -b "$BROKER" "$T-store-changelog" --wait
+	own reset "$T" --to-earliest --delete-internal-topic "$T-store-changelog" --execute
+	expect 5
+	out ""
+	own delete "$T" --delete-all-internal-topics
+	expect 0
+}

@@ -189,6 +189,11 @@ own()
 	wait_for 60 has_member
 	own "$T" --input-topics "$T-in" --force --dry-run
 	expect 0
+	err_has "would remove the members"
+	# So does a real run whose plan fails.
+	own "$T" --input-topics nosuch --force
+	expect 5
+	out ""
 	has_member
 	own "$T" --input-topics "$T-in" --dry-run
 	expect 1
@@ -236,4 +241,17 @@ own()
 	run committed
 	out "0 4"
 	topics --describe --topic "$T-store-changelog"
+}
+
+@test "streams-reset: only the application's lines of a file count" {
+	improvement
+	stopped_application
+	printf '%s\n' "z,$T-in,"{0,1}",9" >other.csv
+	own "$T" --input-topics "$T-in" --from-file other.csv
+	expect 1
+	err_has "has no offsets for group $T"
+	printf '%s\n' "$T,$T-in,0,2" "$T,$T-in,1,0" | cat - other.csv >all.csv
+	own "$T" --input-topics "$T-in" --from-file all.csv
+	expect 0
+	[ "$(committed | sort)" = $'0 2\n1 0' ]
 }

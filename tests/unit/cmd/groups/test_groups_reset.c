@@ -4,6 +4,7 @@
 
 #define bounds_find_time fake_bounds_find_time
 #define admin_groups_commit fake_admin_groups_commit
+#define streams_internal_topics fake_streams_internal_topics
 #define streams_delete_topics fake_streams_delete_topics
 /* NOLINTNEXTLINE(bugprone-suspicious-include) */
 #include "cmd/groups/groups_reset.c"
@@ -26,6 +27,14 @@ int fake_admin_groups_commit(struct client *c UNUSED, struct group_commit *commi
 			     size_t count UNUSED, struct err *err UNUSED)
 {
 	commits->offsets->error = commit_error;
+	return 0;
+}
+
+int fake_streams_internal_topics(struct groups *g, const struct group_view *view UNUSED,
+				 struct str **names, size_t *count, struct err *err UNUSED)
+{
+	*names = arena_memdup(g->arena, &STR_LIT("app-store-changelog"), sizeof(**names));
+	*count = 1;
 	return 0;
 }
 
@@ -53,24 +62,25 @@ static void a_record_that_arrives_during_a_reset_to_a_time_is_not_skipped(void *
 
 static void internal_topics_stay_if_the_offsets_are_refused(void **state)
 {
-	const char *internal = "app-store-changelog";
 	struct run run = {.name = "groups"};
-	struct groups_args args = {.execute = true,
-				   .from_file = "plan.csv",
-				   .internal_topics = {.items = &internal, .count = 1}};
+	struct groups_args args = {.execute = true, .from_file = "plan.csv"};
 	struct groups g = {.run = &run, .args = &args, .arena = &run.arena};
-	const struct reset_row row = {.group = STR_LIT("app"), .topic = STR_LIT("t")}, *file = &row;
-	const struct group_view view = {.id = row.group, .type = GROUP_STREAMS};
-	struct reset_plan plan = {.file = &file, .file_count = 1};
+	const struct group_view view = {.id = STR_LIT("app"), .type = GROUP_STREAMS};
+	const struct reset_row *rows[] = {&(struct reset_row){view.id, .topic = STR_LIT("denied")},
+					  &(struct reset_row){view.id, .topic = STR_LIT("t")}};
+	struct reset_plan plan = {.file = {rows, ARRAY_LEN(rows)}};
 	struct err err = {0};
-	int code = EXIT_OK;
 
 	(void)state;
-	commit_error = KERR_UNKNOWN_MEMBER_ID;
-	assert_int_equal(reset_run(&g, &view, 1, &plan, &code, &err), E_KAFKA);
+	commit_error = KERR_TOPIC_AUTHORIZATION_FAILED;
+	assert_int_equal(reset_run(&g, &view, 1, &plan, &err), E_KAFKA);
 	assert_int_equal(deleted_count, 0);
+	/* The offset that was accepted is reported. */
+	assert_int_equal(plan.count, 1);
+	assert_true(str_is(plan.rows[0].topic, "t"));
+	plan.group_count = 0;
 	commit_error = KERR_NONE;
-	assert_int_equal(reset_run(&g, &view, 1, &plan, &code, &err), 0);
+	assert_int_equal(reset_run(&g, &view, 1, &plan, &err), 0);
 	assert_int_equal(deleted_count, 1);
 	free(plan.rows);
 	arena_fini(&run.arena);
