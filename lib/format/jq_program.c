@@ -19,6 +19,8 @@
 #define SAY_PLACE "jq"
 #define TICKS_PER_S 20
 
+extern char **environ;
+
 /* Precedes the expression, on a line of its own. There is no further input to read, and in jq 1.6
  * input_line_number would abort the process. As it comes first, `import` and `include` do not
  * parse. */
@@ -27,6 +29,10 @@ static const char jq_prelude[] =
 	"def input_line_number: input; def input_filename: null; "
 	". as [$__value, $key, $headers, $all_headers, $topic, $partition, $offset, $timestamp] | "
 	"$__value |\n";
+
+/* Shadows the builtins that read the environment or a file. */
+static const char jq_sandbox_prelude[] =
+	"def env: {}; def modulemeta: error(\"modules are not available\"); {} as $ENV | ";
 
 enum jq_stop { STOP_NONE, STOP_INTERRUPTED, STOP_CPU, STOP_MEMORY };
 
@@ -134,6 +140,23 @@ static void jq_program_warn(const char *text)
 	say_warn("--jq %s", text);
 }
 
+static bool jq_program_compile(struct jq_program *p)
+{
+	/* libjq includes ~/.jq. Without HOME, jq 1.7 would find it through the user database. */
+	static char home[] = "HOME=/dev/null", *sandbox_environ[] = {home, NULL};
+	const char *text = arena_printf(&p->arena, "%s%s", jq_prelude, p->options.expression);
+	char **own_environ = environ;
+	bool is_compiled;
+
+	if (!getenv(JQ_SANDBOX_VARIABLE))
+		return libjq.jq_compile(p->state, text);
+	text = arena_printf(&p->arena, "%s%s", jq_sandbox_prelude, text);
+	environ = sandbox_environ;
+	is_compiled = libjq.jq_compile(p->state, text);
+	environ = own_environ;
+	return is_compiled;
+}
+
 int jq_program_new(struct jq_program **out, const struct jq_options *options, struct err *err)
 {
 	const char *expression = options->expression;
@@ -162,8 +185,7 @@ int jq_program_new(struct jq_program **out, const struct jq_options *options, st
 			  jq_value_of_text(STR_LIT("/")));
 	libjq.jq_set_debug_cb(p->state, jq_program_debug, NULL);
 	libjq.jq_set_error_cb(p->state, jq_program_compile_failed, &why);
-	is_compiled =
-		libjq.jq_compile(p->state, arena_printf(&p->arena, "%s%s", jq_prelude, expression));
+	is_compiled = jq_program_compile(p);
 	libjq.jq_set_error_cb(p->state, NULL, NULL);
 	if (!is_compiled) {
 		jq_program_free(p);

@@ -25,6 +25,9 @@
 #define JQ_MEMORY_MIB_MAX 1024
 #define JQ_RESULTS_MAX 1000000
 
+/* If this is set, the expression is untrusted, and sees neither the environment nor any file. */
+#define JQ_SANDBOX_VARIABLE "KAVKA_JQ_SANDBOX"
+
 struct jq_options {
 	const char *expression; /* NULL: none */
 	struct serde *serde;    /* NULL: no format */
