@@ -16,7 +16,7 @@
 #define DEFAULT_SERVERS "localhost:9092,localhost:9093,localhost:9094"
 
 /* They need the lab's agent or files, or permissions on the cluster that students lack. */
-static const char teachers[] = "lab acls elect log-dirs quorum dump";
+static const char teachers[] = "lab acls users elect log-dirs quorum dump";
 
 /* ---- Addresses ---------------------------------------------------------------------------- */
 
@@ -205,7 +205,7 @@ static unsigned cluster_put(const struct lab *lab, const struct run *run, const 
 		argv[count++] = "--command-config=" LESSON_CONNECT_CLIENT;
 		return count;
 	}
-	/* topics and groups accept it only with --analyze and --peek, which are not allowed. */
+	/* topics and groups accept it only with --analyze and --peek. */
 	if (lab->registry_port && !word_in("topics groups", name, strlen(name)) &&
 	    opt_find(run->command->opts, "registry", strlen("registry")))
 		argv[count++] = arena_printf(lab->arena, "--registry=%s", lab_registry_url(lab));
@@ -344,10 +344,12 @@ static int invocation_find(struct invocation *in, struct words *w, struct err *e
 	}
 	in->name = in->top;
 	in->run.command = command;
-	if (command->subs) {
-		const char *word = w->count > 2 ? w->items[2] : "";
 
-		in->run.command = command_find_sub(command, word);
+	const char *word = w->count > 2 ? w->items[2] : "";
+	const struct verb *verb = in->run.is_apache ? NULL : verb_find(command, word);
+
+	if (command->subs || (verb && verb->command)) {
+		in->run.command = command->subs ? command_find_sub(command, word) : verb->command;
 		if (!in->run.command)
 			return command_unknown(in->run.name, word, command->subs, err);
 		in->name = arena_printf(w->a, "%s %s", in->top, in->run.command->name);
@@ -379,7 +381,7 @@ static int invocation_build(struct lesson_line *out, const struct invocation *in
 {
 	bool needs_registry = strcmp(in->top, "registry") == 0 ||
 			      (word_in("producer consumer", in->top, strlen(in->top)) &&
-			       opt_given(&in->run, "value-format"));
+			       opt_given_count(&in->run, "key-format value-format") > 0);
 	unsigned count = in->first_arg;
 
 	out->reads_typed = strcmp(in->top, "producer") == 0 && str_is_null(out->input) &&

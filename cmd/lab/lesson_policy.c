@@ -5,88 +5,92 @@
 
 #include <string.h>
 
-static const struct {
+/* How the consumers select and print records. lesson_run.c confines --jq. */
+#define RECORD_OPTIONS \
+	"key grep grep-key has-header grep-header jq format null pretty columns key-column " \
+	"delimiter bom key-deserializer value-deserializer formatter-property property "
+
+static const struct rule {
 	const char *command, *options;
-} allowed[] = {
+	/* Further options, with which alone it changes nothing and needs no server on a student's
+	 * machine. NULL: it is never such a query. */
+	const char *query_options;
+} rules[] = {
 	{"topics",
-	 "list create describe delete alter topic partitions replication-factor replica-assignment "
-	 "config if-exists if-not-exists exclude-internal sizes under-replicated-partitions "
-	 "unavailable-partitions at-min-isr-partitions under-min-isr-partitions wait "
-	 "analyze since"},
+	 "create delete alter partitions replication-factor replica-assignment config "
+	 "if-not-exists wait dry-run",
+	 "list describe topic topic-id if-exists exclude-internal sizes topics-with-overrides "
+	 "under-replicated-partitions unavailable-partitions at-min-isr-partitions "
+	 "under-min-isr-partitions activity idle analyze since offset until top-keys"},
+	{"topics purge", "topic before dry-run", NULL},
 	{"producer",
 	 "topic key key-delimiter header partition timestamp tombstone null-marker input "
 	 "request-required-acks compression-codec partitioner sync verbose batch-size timeout "
 	 "message-send-max-retries retry-backoff-ms request-timeout-ms max-block-ms "
-	 "transactional-id transaction-records value value-format"},
-	{"consumer",
-	 "topic from-beginning offset partition tail max-messages until exit grep grep-key group "
-	 "since timeout-ms isolation-level format null pretty value-format"},
-	{"share-consumer", "topic group max-messages timeout-ms reject release format null pretty"},
+	 "transactional-id transaction-records value value-format dry-run",
+	 NULL},
+	{"consumer", "group no-commit follow value-format key-format readable raw-on-error",
+	 RECORD_OPTIONS
+	 "topic include from-beginning since offset partition tail max-messages until exit "
+	 "timeout-ms isolation-level latest sort partitioner truncate skip-message-on-error "
+	 "verbose"},
+	{"share-consumer", RECORD_OPTIONS "topic group max-messages timeout-ms reject release",
+	 NULL},
+	{"users", "list create alter delete user password mechanism iterations", NULL},
 	{"acls",
 	 "list add remove force topic group transactional-id resource-pattern-type operation "
-	 "allow-principal deny-principal principal producer consumer"},
+	 "allow-principal deny-principal principal producer consumer",
+	 NULL},
 	{"groups",
-	 "list describe delete reset-offsets group topic all-groups all-topics members offsets "
-	 "state verbose lag-only to-earliest to-latest to-offset shift-by to-datetime by-duration "
-	 "to to-current dry-run execute delete-offsets"},
-	{"configs",
-	 "describe alter entity-type entity-name entity-default topic broker group add-config "
-	 "delete-config all"},
-	{"offsets", "topic partitions time topic-partitions exclude-internal-topics count"},
-	{"delete-records", "topic before dry-run"},
-	{"elect", "election-type topic partition all-topic-partitions"},
-	{"transactions list", ""},
-	{"transactions describe", "transactional-id"},
-	{"transactions forceTerminateTransaction", "transactional-id"},
-	{"log-dirs", "describe topic-list broker-list"},
-	{"quorum describe", "status replication human-readable"},
-	{"cluster describe", ""},
-	{"cluster list-endpoints", "include-fenced-brokers"},
-	{"api", "broker leader version"},
-	{"dump", "files print-data-log deep-iteration max-bytes"},
+	 "delete reset-offsets all-topics to-earliest to-latest to-offset shift-by to-datetime "
+	 "by-duration to to-current dry-run execute export delete-offsets watch",
+	 RECORD_OPTIONS
+	 "list describe group all-groups type topic members offsets state verbose lag-only age "
+	 "topology peek max-messages isolation-level"},
+	{"configs", "alter entity-default broker broker-defaults add-config delete-config dry-run",
+	 "describe entity-type entity-name topic group all non-default"},
+	{"offsets", "", "topic partitions time topic-partitions exclude-internal-topics count"},
+	{"delete-records", "topic before dry-run", NULL},
+	{"elect", "election-type topic partition all-topic-partitions", NULL},
+	{"transactions list", "", "duration-filter transactional-id-pattern"},
+	{"transactions describe", "", "transactional-id"},
+	{"transactions forceTerminateTransaction", "transactional-id", NULL},
+	{"log-dirs", "describe topic-list broker-list", NULL},
+	{"quorum describe", "status replication human-readable", NULL},
+	{"cluster describe", "", NULL},
+	{"cluster health", "topic group probe", NULL},
+	{"cluster list-endpoints", "include-fenced-brokers", NULL},
+	{"api", "broker leader version", NULL},
+	{"dump",
+	 "files print-data-log deep-iteration max-bytes skip-record-metadata "
+	 "cluster-metadata-decoder offsets-decoder transaction-log-decoder",
+	 NULL},
 	{"perf produce",
-	 "topic num-records record-size throughput record-key-range key-distribution"},
-	{"registry list", ""},
-	{"registry show", ""},
-	{"registry versions", ""},
-	{"registry register", ""},
-	{"connectors list", ""},
-	{"connectors status", ""},
-	{"connectors create", "wait"},
-	{"connectors pause", "wait"},
-	{"connectors resume", "wait"},
-	{"connectors restart", "only-failed"},
-	{"connectors offsets", ""},
-	{"connectors delete", ""},
-	{"lab ps", "draw"},
-	{"lab start", ""},
-	{"lab stop", ""},
-	{"lab kill", ""},
-	{"lab restart", ""},
-	{"lab pause", ""},
-	{"lab resume", ""},
-	{"lab partition", ""},
-	{"lab heal", ""},
-	{"lab slow", ""},
-	{"lab inject", "error delay lose-response count"},
-	{"lab log", "lines follow"},
-};
-
-/* The subset that changes nothing, and that needs no server on a student's machine. */
-static const struct {
-	const char *command, *options;
-} queries[] = {
-	{"topics", "list describe topic if-exists exclude-internal sizes "
-		   "under-replicated-partitions unavailable-partitions at-min-isr-partitions "
-		   "under-min-isr-partitions"},
-	{"consumer", "topic from-beginning offset partition tail max-messages until exit grep "
-		     "grep-key timeout-ms isolation-level format null pretty formatter-property "
-		     "property"},
-	{"groups", "list describe group all-groups members offsets state verbose lag-only"},
-	{"configs", "describe entity-type entity-name topic group all"},
-	{"offsets", "topic partitions time topic-partitions exclude-internal-topics count"},
-	{"transactions list", ""},
-	{"transactions describe", "transactional-id"},
+	 "topic num-records record-size throughput record-key-range key-distribution", NULL},
+	{"registry list", "", NULL},
+	{"registry show", "", NULL},
+	{"registry versions", "", NULL},
+	{"registry register", "", NULL},
+	{"connectors list", "", NULL},
+	{"connectors status", "", NULL},
+	{"connectors create", "wait", NULL},
+	{"connectors pause", "wait", NULL},
+	{"connectors resume", "wait", NULL},
+	{"connectors restart", "only-failed", NULL},
+	{"connectors offsets", "", NULL},
+	{"connectors delete", "", NULL},
+	{"lab ps", "draw", NULL},
+	{"lab start", "", NULL},
+	{"lab stop", "", NULL},
+	{"lab kill", "", NULL},
+	{"lab restart", "", NULL},
+	{"lab pause", "", NULL},
+	{"lab resume", "", NULL},
+	{"lab partition", "", NULL},
+	{"lab heal", "", NULL},
+	{"lab slow", "", NULL},
+	{"lab inject", "error delay lose-response count", NULL},
+	{"lab log", "lines follow", NULL},
 };
 
 static const struct {
@@ -254,17 +258,28 @@ static int policy_check_operands(const struct run *run, const char *command, str
 	return rc;
 }
 
+static const struct rule *policy_find_rule(const char *command)
+{
+	for (unsigned i = 0; i < ARRAY_LEN(rules); i++)
+		if (strcmp(rules[i].command, command) == 0)
+			return &rules[i];
+	return NULL;
+}
+
+static bool policy_is_query_option(const struct rule *rule, const char *name)
+{
+	return word_in(rule->query_options, name, strlen(name)) ||
+	       word_in(common_options, name, strlen(name));
+}
+
 int lesson_policy_check(struct run *run, const char *command, int argc, const char **argv,
 			const char *servers, struct err *err)
 {
 	char *args = arena_zalloc(&run->arena, run->command->args_size + 1);
-	const char *options = NULL;
+	const struct rule *rule = policy_find_rule(command);
 	int rc;
 
-	for (unsigned i = 0; i < ARRAY_LEN(allowed); i++)
-		if (strcmp(allowed[i].command, command) == 0)
-			options = allowed[i].options;
-	if (!options)
+	if (!rule)
 		return err_set(err, E_USAGE, "%s is not allowed in lessons: use another terminal",
 			       run->name);
 	/* The arguments must be parsed exactly as the command will parse them. */
@@ -279,7 +294,8 @@ int lesson_policy_check(struct run *run, const char *command, int argc, const ch
 
 		if (run->given[i] == 0)
 			continue;
-		if (!word_in(options, opt->name, len) && !word_in(common_options, opt->name, len) &&
+		if (!word_in(rule->options, opt->name, len) &&
+		    !policy_is_query_option(rule, opt->name) &&
 		    !word_in(property_options, opt->name, len))
 			return err_set(err, E_USAGE,
 				       "--%s is not allowed in lessons: they run on the lab's "
@@ -292,19 +308,12 @@ int lesson_policy_check(struct run *run, const char *command, int argc, const ch
 
 bool lesson_policy_is_query(const struct run *run, const char *command)
 {
-	const char *options = NULL;
+	const struct rule *rule = policy_find_rule(command);
 
-	for (unsigned i = 0; i < ARRAY_LEN(queries); i++)
-		if (strcmp(queries[i].command, command) == 0)
-			options = queries[i].options;
-	if (!options)
+	if (!rule->query_options)
 		return false;
-	for (unsigned i = 0; run->command->opts[i].name; i++) {
-		const char *name = run->command->opts[i].name;
-
-		if (run->given[i] > 0 && !word_in(options, name, strlen(name)) &&
-		    !word_in(common_options, name, strlen(name)))
+	for (unsigned i = 0; run->command->opts[i].name; i++)
+		if (run->given[i] > 0 && !policy_is_query_option(rule, run->command->opts[i].name))
 			return false;
-	}
 	return true;
 }

@@ -3,6 +3,7 @@
 #include "cmd/lab/lesson_int.h"
 
 #include "base/memory_file.h"
+#include "format/jq_program.h"
 #include "output/print.h"
 
 #include <errno.h>
@@ -17,7 +18,7 @@ int lesson_run_start(const struct lesson_line *line, struct subprocess_options o
 		     struct subprocess *out, struct err *err)
 {
 	/* An HTTP proxy could not reach the lab's schema registry. */
-	const char *env[] = {"no_proxy=" LAB_HOST, line->variable, NULL};
+	const char *env[] = {"no_proxy=" LAB_HOST, JQ_SANDBOX_VARIABLE "=1", line->variable, NULL};
 	int input_fd = -1, rc;
 
 	options.argv = line->argv;

@@ -33,6 +33,18 @@
 #define END_MS 5000
 #define END_POLL_MS 10
 
+static const char prompt_help[] =
+	"Type a command of kavka or of Apache's tools, with quotes as in a shell, or:\n"
+	"  Enter          check the step\n"
+	"  Tab            fill in the step's command\n"
+	"  hint           show what is missing, and the step's command\n"
+	"  skip           go to the next step\n"
+	"  apache         switch between kavka's and Apache's command lines\n"
+	"  echo TEXT | COMMAND\n"
+	"                 give a command its input\n"
+	"  COMMAND &      run it in the background; kill %1 stops it\n"
+	"  quit, Ctrl-D   exit; your progress is saved";
+
 /* A background job. */
 struct beside {
 	struct talk *talk;
@@ -349,15 +361,18 @@ static const char *history(const struct talk *t)
 
 static bool is_command(const char *line)
 {
-	return strncmp(line, "kavka", 5) == 0 || strncmp(line, "kafka-", 6) == 0 ||
-	       strncmp(line, "bin/kafka-", 10) == 0 ||
+	const char *name = line + strcspn(line, " \t\n");
+
+	while (name > line && name[-1] != '/')
+		name--;
+	return strncmp(name, "kavka", 5) == 0 || strncmp(name, "kafka-", 6) == 0 ||
 	       (strchr(line, ' ') && word_in("printf echo psql cat ls", line, strcspn(line, " ")));
 }
 
 /* An apostrophe in an answer opens no quote. */
 static bool is_incomplete(void *ctx UNUSED, const char *text)
 {
-	return is_command(text + strspn(text, " ")) && shell_words_is_incomplete(text);
+	return is_command(text + strspn(text, " \t")) && shell_words_is_incomplete(text);
 }
 
 /* As prompt_next(), but blocks. An incomplete last command is left to the parser. */
@@ -437,21 +452,46 @@ static void run_line(struct talk *t, const char *text)
 		look_patiently(t);
 }
 
+/* Unlike Enter, it never ends the step. */
+static void give_hint(struct talk *t)
+{
+	struct lesson_verdict v;
+
+	look(t, NULL, &v);
+	say_verdict(&v);
+	say_command(t);
+	if (v.is_unanswered)
+		say_question(t);
+	else if (v.is_ok)
+		print_text("(press Enter to continue)\n");
+}
+
+static bool line_is(const char *line, const char *words)
+{
+	size_t len = strcspn(line, " \t");
+
+	return len > 0 && !line[len + strspn(line + len, " \t")] && word_in(words, line, len);
+}
+
 /* Handles a line of input. Returns whether the step is over. */
 static bool take_line(struct talk *t, const char *line)
 {
 	struct lesson_verdict v;
 	bool has_question = t->step->question != NULL;
 
-	line += strspn(line, " ");
-	t->is_skipped = strcmp(line, "skip") == 0;
+	line += strspn(line, " \t");
+	t->is_skipped = line_is(line, "skip");
 	if (t->is_skipped || (!*line && t->is_done && !has_question))
 		return true;
-	if (beside_kill(t, line))
+	if (strncmp(line, "# ", 2) == 0 || beside_kill(t, line))
 		return false;
-	if (strcmp(line, "quit") == 0 || strcmp(line, "exit") == 0) {
+	if (line_is(line, "quit exit")) {
 		t->is_over = true;
-	} else if (strcmp(line, "apache") == 0) {
+	} else if (line_is(line, "help ?")) {
+		say_text(prompt_help, TONE_PLAIN);
+	} else if (line_is(line, "hint")) {
+		give_hint(t);
+	} else if (line_is(line, "apache")) {
 		t->shows_apache = !t->shows_apache;
 		print_text("Showing %s command lines.\n", t->shows_apache ? "Apache's" : "kavka's");
 		say_command(t);
@@ -551,7 +591,7 @@ int lesson_talk(struct run *run, const struct lab *lab, const struct lesson *les
 		say_text(
 			"Type each command here or in another terminal. Tab fills it in, and Enter "
 			"checks the step. Type 'apache' for the command lines of Apache's tools, "
-			"or 'skip' to skip a step. Ctrl-D exits, and your progress is saved.",
+			"'hint' if you are stuck, or 'help'. Ctrl-D saves your progress and exits.",
 			TONE_DIM);
 	while (at < lesson->step_count && !t.is_over && rc == 0) {
 		step_do(&t, at);

@@ -107,6 +107,47 @@ setup_file()
 	out_has "Created topic news."
 }
 
+@test "lesson: the prompt has help and hint, and reads a tutorial's comments and continued lines" {
+	printf '%s\n' 'title: Hints' 'step: Create it.' 'check: kavka topics list' \
+		'want: 1 line with ^hinted' 'found: It exists.' 'else: Call it hinted.' >hints.txt
+	run -7 kavka lab lesson hints.txt <<<$'help \nhint'
+	out_has "kill %1 stops it"
+	out_has "Call it hinted."
+	run -0 kavka lab lesson hints.txt <<-'END'
+		# Let's create it.
+		./bin/kafka-topics.sh --create \
+		  --topic "hin"'ted'
+	END
+	[[ $output != *"shell syntax"* ]]
+}
+
+@test "lesson: --jq sees records, but neither the environment nor a file" {
+	query() { answer_from "kavka consumer sandbox --from-beginning -e -q --key a --jq '$1'"; }
+	printf 'a:{"n":1}\nb:{"n":2}\n' | kavka producer sandbox -K :
+	echo 'def own: 7;' >.jq
+	echo 'module {"own": 7};' >own.jq
+	export HOME=$PWD
+	[ "$(kavka consumer sandbox --from-beginning -e -q --key a --jq '[own, env.HOME]')" = "[7,\"$PWD\"]" ]
+	[ "$(query '[.n, env, $ENV, input_filename, get_search_list]')" = '[1,{},{},null,[]]' ]
+	run -2 query own
+	out_has "own/0 is not defined"
+	run -2 query 'import "own" as m {search: "~/"}; 1'
+	run -2 query 'include "own" {search: "~/"}; 1'
+	run -2 query '$__prog_args'
+	run query '"own" | modulemeta'
+	out_has "modules are not available"
+}
+
+@test "lesson: topics purge, users and cluster health run on the lab" {
+	kavka topics create purged --wait
+	echo old | kavka producer purged
+	answer_from "kavka topics purge purged"
+	[ "$(kavka offsets purged --time earliest)" = purged:0:1 ]
+	answer_from "kavka users list"
+	run answer_from "kavka cluster health"
+	out_has 127.0.0.1
+}
+
 # tests/interop/connect/lesson takes it.
 @test "lesson connect: a missing PostgreSQL is reported before a lab is created" {
 	KAVKA_POSTGRES_BIN=/nowhere run -5 --separate-stderr as other lab lesson connect </dev/null
@@ -235,6 +276,10 @@ refused()
 	refused "kavka producer a --command-property bootstrap.servers=localhost:1" "the property bootstrap.servers is not allowed in lessons"
 	refused "kavka perf produce --topic a --num-records 1 --command-property acks=1 sasl.jaas.config=x" "the property sasl.jaas.config is not allowed in lessons"
 	refused "kavka registry register a /etc/passwd" "lessons read no files: echo SCHEMA | kavka registry register SUBJECT -"
+	refused "kavka consumer a --value-schema x" "--value-schema $others"
+	refused "kavka topics purge a --command-config x" "--command-config $others"
+	refused "kavka users create a --password-file x" "--password-file $others"
+	refused "kavka cluster health --bucket x" "--bucket $others"
 	refused "kavka lab ps --name other" "--name $others"
 	refused "psql -c '\\! id'" 'in a lesson, psql runs only SQL: psql -c "SQL"'
 	refused "psql -c 'SELECT 1' -o x" 'in a lesson, psql runs only SQL: psql -c "SQL"'
