@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #define ROSTER_FILE "secure/students.properties"
+#define IDLE_FILE "secure/idle-student.properties"
 #define ROSTER_BYTES_MAX (1 << 20)
 #define POLL_MS 20
 #define SCRAM_SHA_512 2
@@ -58,6 +59,11 @@ static int roster_lock(const struct lab *lab, struct err *err)
 	return 0;
 }
 
+bool class_has_students(const struct lab *lab)
+{
+	return lab->is_secure && access(lab_path(lab, ROSTER_FILE), F_OK) == 0;
+}
+
 static int roster_load(struct roster *roster, const struct lab *lab, struct err *err)
 {
 	const char *path = lab_path(lab, ROSTER_FILE);
@@ -67,7 +73,7 @@ static int roster_load(struct roster *roster, const struct lab *lab, struct err 
 
 	*roster = (struct roster){arena_array(a, CLASS_STUDENTS_MAX, sizeof(struct student)), 0};
 	props_init(&props);
-	if (lab->is_secure && access(path, F_OK) == 0)
+	if (class_has_students(lab))
 		rc = props_read(&props, path, err);
 	for (size_t i = 0; i < props.count && rc == 0; i++) {
 		const char *value = props.items[i].value, *space = strchr(value, ' ');
@@ -129,18 +135,21 @@ static const char *student_prefix(struct arena *a, const struct student *student
 	return arena_printf(a, "%s" CLASS_SEPARATOR, student->user);
 }
 
-/* Marks a student of that name whom the list has not named yet. False: there is none. */
-static bool roster_match(struct roster *roster, const char *name)
+/* Marks a student of that name whom the list has not named yet, and returns the user, or NULL.
+ * Unless `ids` is NULL, they must match those that are stored. */
+static const char *roster_match(struct roster *roster, const char *name, struct props *stored,
+				const struct class_ids *ids)
 {
 	for (unsigned i = 0; name && i < roster->count; i++) {
 		struct student *student = &roster->students[i];
 
-		if (!student->is_listed && strcmp(student->name, name) == 0) {
+		if (!student->is_listed && strcmp(student->name, name) == 0 &&
+		    (!ids || class_ids_match(stored, student->user, *ids))) {
 			student->is_listed = true;
-			return true;
+			return student->user;
 		}
 	}
-	return false;
+	return NULL;
 }
 
 static int roster_add(struct roster *roster, struct arena *a, const char *name, struct err *err)
@@ -163,6 +172,35 @@ static int roster_add(struct roster *roster, struct arena *a, const char *name, 
 		.is_listed = true,
 	};
 	return 0;
+}
+
+/* Adds the students who are new, and saves the ids of all. */
+static int roster_merge(struct roster *roster, const struct run *run, const struct lab *lab,
+			const struct class_names *names, struct err *err)
+{
+	const char **users = arena_array(lab->arena, names->count, sizeof(*users));
+	struct props stored;
+	int rc = class_ids_load(&stored, lab, err);
+
+	/* Ids decide first, so that namesakes do not swap their grades when the order changes. */
+	for (unsigned i = 0; i < names->count; i++)
+		users[i] = roster_match(roster, names->items[i], &stored, &names->ids[i]);
+	for (unsigned i = 0; i < names->count && rc == 0; i++) {
+		if (!users[i])
+			users[i] = roster_match(roster, names->items[i], NULL, NULL);
+		if (!users[i])
+			users[i] = roster_match(roster, names->legacy_items[i], NULL, NULL);
+		if (!users[i]) {
+			rc = roster_add(roster, lab->arena, names->items[i], err);
+			users[i] = roster->students[roster->count - 1].user;
+		}
+		if (rc == 0)
+			class_ids_set(&stored, run, users[i], names->ids[i]);
+	}
+	if (rc == 0)
+		rc = class_ids_save(&stored, lab, err);
+	props_fini(&stored);
+	return rc;
 }
 
 /* A student who has left keeps access, and one whose name was corrected now has two users. */
@@ -387,10 +425,7 @@ int class_enrol(struct run *run, const struct lab *lab, const struct class_names
 	if (rc != 0)
 		return rc;
 	first = roster.count;
-	for (unsigned i = 0; i < names->count && rc == 0; i++)
-		if (!roster_match(&roster, names->items[i]) &&
-		    !roster_match(&roster, names->legacy_items[i]))
-			rc = roster_add(&roster, lab->arena, names->items[i], err);
+	rc = roster_merge(&roster, run, lab, names, err);
 	if (rc == 0 && names->header)
 		output_note(run, "the list has a header, which is not enrolled: %s", names->header);
 	if (rc == 0 && names->may_have_header)
@@ -410,6 +445,32 @@ int class_enrol(struct run *run, const struct lab *lab, const struct class_names
 	if (rc == 0)
 		rc = roster_save(&roster, lab, err);
 	return rc < 0 ? err_add(err, rc, "enrolling the students") : 0;
+}
+
+int class_idle_student(const struct lab *lab, struct student *out, struct err *err)
+{
+	const char *path = lab_path(lab, IDLE_FILE), *password;
+	struct props saved;
+	int rc = roster_lock(lab, err);
+
+	props_init(&saved);
+	if (rc == 0 && access(path, F_OK) == 0)
+		rc = props_read(&saved, path, err);
+	password = props_get(&saved, "password");
+	*out = (struct student){
+		.user = CLASS_IDLE_USER,
+		.password =
+			password ? arena_strdup(lab->arena, password) : password_new(lab->arena),
+	};
+	if (rc == 0 && !password) {
+		rc = enrol_in_cluster(lab, &(struct roster){out, 1}, err);
+		if (rc == 0)
+			rc = secure_write(path,
+					  arena_printf(lab->arena, "password=%s\n", out->password),
+					  err);
+	}
+	props_fini(&saved);
+	return rc;
 }
 
 /* ---- Subcommands -------------------------------------------------------------------------- */

@@ -294,6 +294,7 @@ static int assign_publish(struct run *run, const struct lab *lab, const char *pa
 {
 	const char *name, *text;
 	struct lesson lesson;
+	struct err why = {0};
 	bool is_update;
 	char *contents;
 	size_t len;
@@ -321,7 +322,9 @@ static int assign_publish(struct run *run, const struct lab *lab, const char *pa
 			    "the lesson does not use {prefix}, and students may use only names "
 			    "that begin with theirs (see man kavka-lesson)");
 	assign_note_obstacles(run, lab, &lesson);
-	return class_grade_explain(run, lab, name, student, err);
+	if (class_grade_explain(run, lab, name, &why) < 0)
+		output_note(run, "warning: cannot try the checks: %s", err_message(&why));
+	return 0;
 }
 
 static int assign_withdraw(const struct lab *lab, const char *name, struct err *err)

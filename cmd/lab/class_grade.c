@@ -1,8 +1,8 @@
 /* grade: runs a lesson's checks for each student, on the teacher's machine.
  *
- * Only the present state of the cluster counts: nothing that a student reports is read. Checks run
- * with the student's credentials, so they see what the student sees and can do no more, and only
- * those run that cannot change the student's work.
+ * A step passes if the cluster shows it now, or did in an earlier run (class_record.c): nothing
+ * that a student reports is read. Checks run with the student's credentials, so they see what the
+ * student sees and can do no more, and only those run that cannot change the student's work.
  *
  * A step that leaves no lasting evidence is not graded; see step_exemption(). A step whose checks
  * only require that something is absent would pass for a student who has done nothing, so it also
@@ -33,12 +33,15 @@ struct grade {
 	unsigned step_count;
 	enum step_result results[LESSON_STEPS_MAX];
 	const char *messages[LESSON_STEPS_MAX];
+	const char *passed_at[LESSON_STEPS_MAX]; /* NULL: no pass is recorded */
+	struct class_ids ids;
 };
 
 /* How a lesson is graded. It is the same for all students. */
 struct rubric {
 	const char *lesson;
 	unsigned step_count, graded_count;
+	bool is_single_step; /* --step, which judges only the present state */
 	bool is_graded[LESSON_STEPS_MAX];
 	bool needs_previous[LESSON_STEPS_MAX];
 	const char *exemptions[LESSON_STEPS_MAX]; /* why a step is not graded; may be NULL */
@@ -118,7 +121,11 @@ static int rubric_make(struct rubric *out, const struct lab *lab, const char *na
 	if (only_step > lesson.step_count)
 		return err_set(err, E_USAGE, "--step %lld: the lesson has %u steps",
 			       (long long)only_step, lesson.step_count);
-	*out = (struct rubric){.lesson = lesson.name, .step_count = lesson.step_count};
+	*out = (struct rubric){
+		.lesson = lesson.name,
+		.step_count = lesson.step_count,
+		.is_single_step = only_step > 0,
+	};
 	for (unsigned i = 0; i < lesson.step_count; i++) {
 		const struct lesson_step *step = &lesson.steps[i];
 		const char *why;
@@ -146,17 +153,6 @@ static void rubric_explain(const struct run *run, const struct rubric *rubric)
 		if (rubric->exemptions[i])
 			output_note(run, "step %u of %s is not graded: %s", i + 1, rubric->lesson,
 				    rubric->exemptions[i]);
-}
-
-int class_grade_explain(const struct run *run, const struct lab *lab, const char *lesson,
-			const char *student, struct err *err)
-{
-	struct rubric rubric;
-	int rc = rubric_make(&rubric, lab, lesson, student, 0, err);
-
-	if (rc == 0)
-		rubric_explain(run, &rubric);
-	return rc;
 }
 
 /* ---- Grading ----------------------------------------------------------------------------------
@@ -219,34 +215,59 @@ static void step_check(const struct lesson_step *step, const struct lab *view,
 		lesson_check(step, view, NULL, view->arena, out);
 }
 
-static void grade_steps(struct grade *grade, struct arena *a, const struct rubric *rubric,
-			const struct lesson *lesson, const struct lab *view)
+/* Sets the result of a graded step. `previous` is the last one before it, from 1. Returns whether
+ * it has seen a pass that is worth recording. */
+static bool grade_step(struct grade *grade, struct arena *a, const struct rubric *rubric,
+		       const struct lesson *lesson, const struct lab *view, unsigned i,
+		       unsigned previous)
 {
-	unsigned previous = 0; /* the last graded step, from 1 */
+	enum step_result before = previous ? grade->results[previous - 1] : STEP_UNGRADED;
+	struct lesson_verdict verdict;
 
-	for (unsigned i = 0; i < rubric->step_count; i++) {
-		enum step_result before = previous ? grade->results[previous - 1] : STEP_UNGRADED;
-		struct lesson_verdict verdict;
+	if (before == STEP_FAILED && rubric->needs_previous[i]) {
+		grade->results[i] = STEP_FAILED;
+		grade->messages[i] = arena_printf(a, "It requires step %u.", previous);
+	} else if (grade->passed_at[i] && !rubric->is_single_step) {
+		grade->results[i] = STEP_PASSED;
+		grade->messages[i] = arena_printf(a, "It passed at %s.", grade->passed_at[i]);
+	} else if (before == STEP_UNKNOWN) {
+		/* Each further check might wait for its timeout, too. */
+		grade->results[i] = STEP_UNKNOWN;
+		grade->messages[i] = grade->messages[previous - 1];
+	} else {
+		step_check(&lesson->steps[i], view, &verdict);
+		grade->results[i] = verdict.is_inconclusive ? STEP_UNKNOWN : STEP_FAILED;
+		if (verdict.is_ok || verdict.is_unanswered)
+			grade->results[i] = STEP_PASSED;
+		grade->messages[i] = arena_strdup(a, verdict.found);
+		/* An expected failure may be an outage, and an absence alone proves no work. */
+		return grade->results[i] == STEP_PASSED && !verdict.is_inconclusive &&
+		       (before == STEP_PASSED || step_has_evidence(&lesson->steps[i]));
+	}
+	return false;
+}
+
+static int grade_steps(struct grade *grade, struct arena *a, const struct rubric *rubric,
+		       const struct lesson *lesson, const struct lab *view, struct err *err)
+{
+	unsigned previous = 0;
+	int rc = 0;
+
+	for (unsigned i = 0; i < rubric->step_count && rc == 0; i++) {
+		const struct lesson_step *step = &lesson->steps[i];
+		const char **passed_at = &grade->passed_at[i];
 
 		grade->messages[i] = rubric->exemptions[i];
-		if (!rubric->is_graded[i])
-			continue;
-		if (before == STEP_UNKNOWN) {
-			/* Each further check might wait for its timeout, too. */
-			grade->results[i] = STEP_UNKNOWN;
-			grade->messages[i] = grade->messages[previous - 1];
-		} else if (before == STEP_FAILED && rubric->needs_previous[i]) {
-			grade->results[i] = STEP_FAILED;
-			grade->messages[i] = arena_printf(a, "It requires step %u.", previous);
-		} else {
-			step_check(&lesson->steps[i], view, &verdict);
-			grade->results[i] = verdict.is_inconclusive ? STEP_UNKNOWN : STEP_FAILED;
-			if (verdict.is_ok || verdict.is_unanswered)
-				grade->results[i] = STEP_PASSED;
-			grade->messages[i] = arena_strdup(a, verdict.found);
+		rc = class_record_read(view, rubric->lesson, step, passed_at, err);
+		if (rc == 0 && rubric->is_graded[i]) {
+			if (grade_step(grade, a, rubric, lesson, view, i, previous) && !*passed_at)
+				rc = class_record_write(view, rubric->lesson, step, passed_at, err);
+			previous = i + 1;
 		}
-		previous = i + 1;
+		if (*passed_at)
+			*passed_at = arena_strdup(a, *passed_at);
 	}
+	return rc;
 }
 
 static int grade_student(struct grade *out, const struct lab *lab, const struct rubric *rubric,
@@ -268,8 +289,34 @@ static int grade_student(struct grade *out, const struct lab *lab, const struct 
 	if (rc == 0)
 		rc = view_open(&view, &scratch, &teachers, student, err);
 	if (rc == 0)
-		grade_steps(out, lab->arena, rubric, &lesson, &view);
+		rc = grade_steps(out, lab->arena, rubric, &lesson, &view, err);
 	arena_fini(&scratch);
+	return rc;
+}
+
+int class_grade_explain(const struct run *run, const struct lab *lab, const char *lesson,
+			struct err *err)
+{
+	struct rubric rubric;
+	struct student idle;
+	struct grade grade;
+	int rc = rubric_make(&rubric, lab, lesson, CLASS_IDLE_USER, 0, err);
+
+	if (rc != 0)
+		return rc;
+	rubric_explain(run, &rubric);
+	rc = class_idle_student(lab, &idle, err);
+	if (rc == 0)
+		rc = grade_student(&grade, lab, &rubric, &idle, err);
+	for (unsigned i = 0; rc == 0 && i < grade.step_count; i++) {
+		if (grade.results[i] == STEP_UNKNOWN)
+			return err_set(err, E_INVALID, "step %u: %s", i + 1, grade.messages[i]);
+		if (grade.results[i] == STEP_PASSED)
+			output_note(run,
+				    "warning: step %u of %s passes for a student who has done "
+				    "nothing",
+				    i + 1, lesson);
+	}
 	return rc;
 }
 
@@ -368,6 +415,15 @@ static void grade_print_json(const struct grade *grade)
 		json_out_int(&j, "step", i + 1);
 		json_out_text(&j, "result", step_result_names[grade->results[i]]);
 		json_out_text(&j, "message", grade->messages[i]);
+		json_out_text(&j, "passedAt", grade->passed_at[i]);
+		json_out_close(&j, '}');
+	}
+	json_out_close(&j, ']');
+	json_out_open(&j, "ids", '[');
+	for (unsigned i = 0; i < grade->ids.count; i++) {
+		json_out_open(&j, NULL, '{');
+		json_out_text(&j, "title", grade->ids.items[i].title);
+		json_out_text(&j, "value", grade->ids.items[i].value);
 		json_out_close(&j, '}');
 	}
 	json_out_close(&j, ']');
@@ -375,11 +431,13 @@ static void grade_print_json(const struct grade *grade)
 	print_byte('\n');
 }
 
-static bool text_is_ascii(const char *text)
+/* Always quoted: some locales split unquoted cells at semicolons. */
+static void csv_append_cell(struct out *text, struct arena *a, const char *cell)
 {
-	while (*text > 0 && (unsigned char)*text < 0x80)
-		text++;
-	return !*text;
+	if (csv_needs_guard(str_of(cell)))
+		cell = arena_printf(a, "'%s", cell);
+	out_byte(text, ',');
+	escape_csv_quoted(text, str_of(cell));
 }
 
 /* Passed and graded steps have a column each, because spreadsheets take 3/4 for a date. */
@@ -389,23 +447,24 @@ static void grades_print_csv(struct arena *a, const struct grade *grades, size_t
 	struct out text;
 
 	out_init(&text, SIZE_MAX / 2);
-	for (size_t i = 0; i < count; i++)
-		is_ascii &= text_is_ascii(grades[i].student->name);
+	out_text(&text, "lesson,user,name,passed,graded,status,failed_steps");
+	for (unsigned i = 0; i < grades->ids.count; i++)
+		csv_append_cell(&text, a, grades->ids.items[i].title);
+	out_byte(&text, '\n');
+	for (const struct grade *grade = grades; grade < grades + count; grade++) {
+		out_printf(&text, "%s,%s", grade->lesson, grade->student->user);
+		csv_append_cell(&text, a, grade->student->name);
+		out_printf(&text, ",%u,%u,%s,%s", grade_count(grade, STEP_PASSED),
+			   grade_total(grade), grade_status(grade), grade_failed_steps(a, grade));
+		for (unsigned i = 0; i < grade->ids.count; i++)
+			csv_append_cell(&text, a, grade->ids.items[i].value);
+		out_byte(&text, '\n');
+	}
+	for (size_t i = 0; i < text.len; i++)
+		is_ascii &= text.data[i] < 0x80;
 	/* Without it, Excel reads UTF-8 in the system's code page. */
 	if (!is_ascii)
-		out_text(&text, UTF8_BOM);
-	out_text(&text, "lesson,user,name,passed,graded,status,failed_steps\n");
-	for (const struct grade *grade = grades; grade < grades + count; grade++) {
-		const char *name = grade->student->name;
-
-		if (csv_needs_guard(str_of(name)))
-			name = arena_printf(a, "'%s", name);
-		out_printf(&text, "%s,%s,", grade->lesson, grade->student->user);
-		/* Always quoted: some locales split unquoted cells at semicolons. */
-		escape_csv_quoted(&text, str_of(name));
-		out_printf(&text, ",%u,%u,%s,%s\n", grade_count(grade, STEP_PASSED),
-			   grade_total(grade), grade_status(grade), grade_failed_steps(a, grade));
-	}
+		print_bytes(UTF8_BOM, strlen(UTF8_BOM));
 	print_bytes(text.data, text.len);
 	out_fini(&text);
 }
@@ -487,6 +546,18 @@ static int lesson_grade(const struct run *run, const struct lab *lab, const stru
 	return 0;
 }
 
+static int grades_add_ids(struct grade *grades, size_t count, const struct lab *lab,
+			  struct err *err)
+{
+	struct props stored;
+	int rc = class_ids_load(&stored, lab, err);
+
+	for (size_t i = 0; i < count; i++)
+		grades[i].ids = class_ids_get(&stored, lab->arena, grades[i].student->user);
+	props_fini(&stored);
+	return rc;
+}
+
 int lab_grade_run(struct run *run, void *data)
 {
 	const struct lab_args *args = data;
@@ -523,6 +594,8 @@ int lab_grade_run(struct run *run, void *data)
 	}
 	if (rc == 0 && count == 0)
 		rc = err_set(&err, E_INVALID, "no step can be graded");
+	if (rc == 0)
+		rc = grades_add_ids(grades, count, &lab, &err);
 	if (rc != 0)
 		return lab_end(run, rc, &err);
 	if (format == GRADE_CSV)

@@ -3,6 +3,7 @@
  *	class.c		the teacher's side: enrolment, and the subcommands that concern students
  *	class_names.c	the students' names, from a count or a spreadsheet
  *	class_title.c	the column titles of a spreadsheet, in many languages
+ *	class_ids.c	the ids and email addresses of a class list, for the grade sheet
  *	class_user.c	the user name for a student's name
  *	class_limit.c	the limits on students' partitions, stored in the cluster
  *	class_login.c	a student's credentials as an invitation and as client configs; join
@@ -10,6 +11,7 @@
  *	class_settings.c	settings: those credentials for a student's own programs
  *	class_assign.c	assign: the teacher's lessons, stored in the cluster
  *	class_grade.c	grade: a lesson's checks for each student
+ *	class_record.c	what a class keeps for the term: passed steps, and the students' records
  *
  * A student is a SCRAM user who may do anything with the topics, groups and transactional ids that
  * begin with "USER.". User names have only letters and digits, so no prefix begins with another,
@@ -29,6 +31,8 @@
 #define CLASS_STUDENTS_MAX 1000
 #define CLASS_USER_CHARS "abcdefghijklmnopqrstuvwxyz0123456789"
 #define CLASS_SEPARATOR "."
+/* No enrolled user has a hyphen. */
+#define CLASS_IDLE_USER "idle-student"
 /* An empty topic that all students may read: progress is committed as an offset of it. */
 #define CLASS_TOPIC "_lessons"
 /* The base name of a student's own client configs. */
@@ -37,6 +41,17 @@
 #define CLASS_ADMIN_TIMEOUT_MS 30000
 
 struct acl;
+struct lesson_step;
+
+/* A cell of a class list by which another system identifies the student. */
+struct class_id {
+	const char *title, *value;
+};
+
+struct class_ids {
+	struct class_id *items;
+	unsigned count;
+};
 
 /* ---- class_names.c ---- */
 
@@ -44,6 +59,7 @@ struct class_names {
 	const char **items;
 	unsigned count;
 	const char **legacy_items; /* of a list: the same rows as release 0.4 read them, or NULL */
+	struct class_ids *ids;     /* of each student */
 	const char *header;   /* the titles of the columns that the names come from; may be NULL */
 	bool may_have_header; /* the first item is enrolled, but may be a header */
 };
@@ -68,6 +84,36 @@ enum column_kind {
 enum column_kind class_title_kind(struct arena *a, const char *text);
 /* The same with only the titles that release 0.4 knew. */
 enum column_kind class_title_legacy_kind(struct arena *a, const char *text);
+/* Whether a column has ids or email addresses. */
+bool class_title_is_id(struct arena *a, const char *text);
+
+/* ---- class_ids.c ---- */
+
+/* Initializes `stored`, also after an error. */
+MUST_USE int class_ids_load(struct props *stored, const struct lab *lab, struct err *err);
+MUST_USE int class_ids_save(const struct props *stored, const struct lab *lab, struct err *err);
+/* Whether one of `ids` is stored for the user, and none contradicts a stored one. */
+bool class_ids_match(struct props *stored, const char *user, struct class_ids ids);
+/* Notes each value that replaces another. An empty one replaces none. */
+void class_ids_set(struct props *stored, const struct run *run, const char *user,
+		   struct class_ids ids);
+/* Gives the same titles for every user, in the order of the lists; a missing value is "". */
+struct class_ids class_ids_get(struct props *stored, struct arena *a, const char *user);
+bool class_ids_have(struct class_ids ids, const char *title);
+
+/* ---- class_record.c ---- */
+
+/* When the step was first seen passed, in ISO 8601, or NULL. `view` is the teacher's view of a
+ * student, whose arena gets the result. */
+MUST_USE int class_record_read(const struct lab *view, const char *lesson,
+			       const struct lesson_step *step, const char **passed_at,
+			       struct err *err);
+/* Records that it passes now. */
+MUST_USE int class_record_write(const struct lab *view, const char *lesson,
+				const struct lesson_step *step, const char **passed_at,
+				struct err *err);
+/* Gives each node whose config file sets no retention time one of a year, from its next start. */
+MUST_USE int class_record_set_retention(const struct lab *lab, struct err *err);
 
 /* ---- class_user.c ---- */
 
@@ -136,9 +182,9 @@ const char *class_assigned_text(const struct lab *lab, const char *name);
 
 /* ---- class_grade.c ---- */
 
-/* Notes which steps of the lesson are not graded, and why. `student` is any of the class. */
+/* Notes which steps of the lesson are not graded, and which pass without any work. */
 MUST_USE int class_grade_explain(const struct run *run, const struct lab *lab, const char *lesson,
-				 const char *student, struct err *err);
+				 struct err *err);
 
 /* ---- class.c ---- */
 
@@ -152,6 +198,9 @@ struct roster {
 	unsigned count;
 };
 
+bool class_has_students(const struct lab *lab);
+/* A student who is not on the roster and never does anything. The first call creates the user. */
+MUST_USE int class_idle_student(const struct lab *lab, struct student *out, struct err *err);
 /* lab_open() for a teacher's subcommand, with a specific error on a student's machine. */
 MUST_USE int class_open(struct lab *lab, struct run *run, const struct lab_args *args,
 			struct err *err);

@@ -1,6 +1,7 @@
 /* The students' names: numbered, or from a class list as a spreadsheet saves it. */
 #include "cmd/lab/class_int.h"
 
+#include "base/java_string.h"
 #include "base/text_file.h"
 #include "base/utf8.h"
 #include "format/csv_reader.h"
@@ -237,9 +238,45 @@ static const char *row_legacy_name(struct arena *a, const struct csv_row *row, u
 	return name;
 }
 
+static const char *cell_trimmed(struct arena *a, const struct csv_row *row, size_t index)
+{
+	const struct str text = java_trim(row->cells[index].text);
+
+	return arena_strndup(a, text.data, text.len);
+}
+
+/* `titles` has those of the columns of ids. An email address is also recognized without a title,
+ * and so is a number if the list has no header. */
+static struct class_ids row_ids(struct arena *a, const struct csv_row *row,
+				const char *const *titles, bool has_header)
+{
+	struct class_ids ids = {.items = arena_array(a, COLUMNS_MAX, sizeof(*ids.items))};
+
+	for (size_t i = 0; i < MIN(row->count, (size_t)COLUMNS_MAX); i++) {
+		struct class_id id = {titles[i], cell_trimmed(a, row, i)};
+
+		if (!id.title && row->count > 1 && !strchr(id.value, ' ')) {
+			if (strchr(id.value, '@'))
+				id.title = "email";
+			else if (!has_header && strpbrk(id.value, "0123456789"))
+				id.title = class_ids_have(ids, "id") ? "id2" : "id";
+		}
+		if (id.title && !class_ids_have(ids, id.title))
+			ids.items[ids.count++] = id;
+	}
+	return ids;
+}
+
+static void header_id_titles(struct arena *a, const struct csv_row *row, const char **titles)
+{
+	for (size_t i = 0; i < MIN(row->count, (size_t)COLUMNS_MAX); i++)
+		if (class_title_is_id(a, row->cells[i].text.data))
+			titles[i] = cell_trimmed(a, row, i);
+}
+
 static int list_parse(struct class_names *names, struct arena *a, struct str text, struct err *err)
 {
-	const char *title = NULL;
+	const char *title = NULL, *id_titles[COLUMNS_MAX] = {0};
 	struct class_names header = {.items = &title};
 	struct csv_reader reader;
 	struct csv_row row;
@@ -258,6 +295,7 @@ static int list_parse(struct class_names *names, struct arena *a, struct str tex
 			if (guess == HEADER_CERTAIN || row_columns(a, &row, class_title_kind)) {
 				titled = row_columns(a, &row, header_kind);
 				legacy_titled = row_columns(a, &row, class_title_legacy_kind);
+				header_id_titles(a, &row, id_titles);
 				rc = row_take(&header, a, &row, titled ? titled : UINT64_MAX, err);
 				continue;
 			}
@@ -268,8 +306,10 @@ static int list_parse(struct class_names *names, struct arena *a, struct str tex
 		}
 		rc = row_take(names, a, &row, titled ? titled : row_columns(a, &row, value_kind),
 			      err);
-		if (names->count > index)
+		if (names->count > index) {
 			names->legacy_items[index] = row_legacy_name(a, &row, legacy_titled);
+			names->ids[index] = row_ids(a, &row, id_titles, title != NULL);
+		}
 		/* A second header, or the first was none: "Eva Kral,Student". */
 		if (rc == 0 && title && names->count > 0 &&
 		    strcmp(names->items[names->count - 1], title) == 0)
@@ -295,6 +335,7 @@ int class_names_read(struct class_names *out, struct arena *a, const char *value
 
 	*out = (struct class_names){
 		.items = arena_array(a, CLASS_STUDENTS_MAX, sizeof(char *)),
+		.ids = arena_array(a, CLASS_STUDENTS_MAX, sizeof(struct class_ids)),
 		.legacy_items = arena_array(a, CLASS_STUDENTS_MAX, sizeof(char *)),
 	};
 	if (!*end) {

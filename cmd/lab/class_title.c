@@ -105,6 +105,33 @@ enum column_kind class_title_kind(struct arena *a, const char *text)
 	return kind;
 }
 
+bool class_title_is_id(struct arena *a, const char *text)
+{
+	/* Canvas's grade import also requires the column Section. */
+	static const char words[] =
+		"id idnumber studentid userid netid identifier identification identificacion "
+		"identificacao identificativo number no nr nummer numero numer nomer cislo "
+		"matrikelnummer matrikelnr matricule matricula matricola studentnummer "
+		"opiskelijanumero neptun nim 学号 學號 学籍番号 학번 section";
+	char *rest = arena_strdup(a, text);
+
+	if (class_title_kind(a, text) == COLUMN_EMAIL)
+		return true;
+	/* A column of grades: "Number theory (712)" in Canvas, "Quiz: Ids (Real)" in Moodle. */
+	if (strchr(text, '('))
+		return false;
+	while (rest) {
+		const char *word = strsep(&rest, SEPARATORS);
+		const char *latin = class_user_of(a, word, CLASS_ALL_SCRIPTS);
+
+		if (*latin)
+			word = latin;
+		if (*word && word_in(words, word, strlen(word)))
+			return true;
+	}
+	return false;
+}
+
 enum column_kind class_title_legacy_kind(struct arena *a, const char *text)
 {
 	const char *title = class_user_of(a, text, CLASS_LATIN_SCRIPT);

@@ -94,7 +94,7 @@ static const struct opt grade_opts[] = {
 	OPT_QUIET,
 	{"step", OPT_INT, AT(step), .arg = "number", .min = 1, .max = INT32_MAX,
 	 .summary = "Grade only this step, even if it is transient",
-	 .help = "Grade only this step, even if its evidence is transient."},
+	 .help = "Grade only this step, by its present state, even if its evidence is transient."},
 	OPT_END,
 };
 

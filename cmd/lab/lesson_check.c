@@ -132,6 +132,43 @@ static bool exit_is_conclusive(int status)
 	return status == EXIT_OK || status == EXIT_FAILED || status == EXIT_NOT_FOUND;
 }
 
+/* The errors that Apache's tools report with status 0. The first group is the message. */
+static const struct {
+	const char *tools;
+	bool is_on_stdout;
+	const char *pattern;
+} apache_errors[] = {
+	{"kafka-consumer-groups kafka-share-groups", true, "^(Error: .*)"},
+	{"kafka-configs", true, "^(The .* doesn't exist and doesn't have dynamic config.)$"},
+	{"kafka-get-offsets", false, "^(Skip getting offsets .*)"},
+	/* A bare TimeoutException is the regular end of --timeout-ms. */
+	{"kafka-console-consumer kafka-console-share-consumer kafka-console-producer", false,
+	 "^([\\w.]+Exception: .*)"},
+};
+
+/* Turns such an error into a failure, as the command reports it under kavka's name. */
+static void output_detect_failure(struct lesson_output *output, const char *tool, struct arena *a)
+{
+	struct seen seen = {.a = a};
+	const char *message;
+
+	for (unsigned i = 0; i < ARRAY_LEN(apache_errors); i++)
+		if (word_in(apache_errors[i].tools, tool, strlen(tool)))
+			lines_count(&seen,
+				    &(struct lesson_want){.pattern = apache_errors[i].pattern},
+				    apache_errors[i].is_on_stdout ? output->text : output->error);
+	message = seen.groups[1];
+	if (!message)
+		return;
+	output->error = str_of(message);
+	if (strstr(message, "AuthorizationException"))
+		output->exit = EXIT_DENIED;
+	else if (strstr(message, "TimeoutException"))
+		output->exit = EXIT_TIMED_OUT;
+	else
+		output->exit = EXIT_FAILED;
+}
+
 /* Runs the check, and returns a sentence that describes its result. */
 static const char *check_run(const struct lesson_check *check, const struct lab *lab,
 			     const char *answer, struct arena *a, struct lesson_verdict *v)
@@ -148,6 +185,8 @@ static const char *check_run(const struct lesson_check *check, const struct lab 
 		lesson_line_adapt_to_check(&line, wants_failure, a);
 		rc = lesson_run_collect(&line, a, &output, &err);
 	}
+	if (rc == 0 && output.exit == EXIT_OK && line.is_apache)
+		output_detect_failure(&output, line.argv[1], a);
 	v->is_inconclusive = rc < 0 || !exit_is_conclusive(output.exit);
 	if (rc < 0)
 		return arena_printf(a, "%s: %s.", check->command, err_message(&err));

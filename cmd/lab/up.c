@@ -195,6 +195,8 @@ static int up_do(struct run *run, struct lab *lab, const struct lab_args *args, 
 		rc = lab_check_permanent(lab, err);
 	if (rc == 0 && !is_new)
 		rc = up_check(run, lab, args, err);
+	if (rc == 0 && (args->students || class_has_students(lab)))
+		rc = class_record_set_retention(lab, err);
 	if (rc == 0)
 		rc = ask_status(lab, &status, err);
 	if (rc == 0)
@@ -298,6 +300,8 @@ static int add_do(struct run *run, struct lab *lab, const struct lab_args *args,
 	before = lab_node_mask(lab);
 	rc = setup_more(lab, args, err);
 	*added = lab_node_mask(lab) & ~before;
+	if (rc == 0 && class_has_students(lab))
+		rc = class_record_set_retention(lab, err);
 	if (rc == 0)
 		rc = ask(lab, NULL, err, "load");
 	if (rc == 0)

@@ -231,9 +231,66 @@ results()
 	[ "$(results traces.txt student02)" = "failed failed" ]
 	# The broker refuses this login.
 	sed -i.saved 's/^student02=/&wrong/' "$roster"
-	printed=$(results tools.txt student02)
+	printed=$(results traces.txt student02)
 	mv "$roster.saved" "$roster"
 	[ "$printed" = "unknown unknown" ]
+}
+
+@test "course: an error with status 0 is a failure, and assign warns of a step that needs no work" {
+	local describe="kafka-consumer-groups --describe --group {prefix}none"
+
+	{
+		echo "title: Errors"
+		step "$describe" "at least 1 line with {prefix}none"
+		step "kafka-configs --describe --topic {prefix}none" "at least 1 line with {prefix}none"
+		step "topics list" "at least 1 line with errors"
+		step "topics list" "at least 1 line"
+		step "$describe" "failure with {prefix}none"
+		step "kafka-console-consumer --topic others --timeout-ms 60000" "no line"
+	} >errors.txt
+	as student01 topics create student01.errors --wait
+	run -0 as teacher lab assign errors.txt
+	[ "$(grep -o 'step . of errors passes for a student who' <<<"$output" | cut -c 6 | xargs)" = "4 5" ]
+	out_has "cannot try the checks: step 6"
+	[ "$(results errors student01)" = "failed failed passed passed passed unknown" ]
+}
+
+@test "course: a passed step stays passed, until its check is corrected" {
+	local time
+
+	passed_at() { as teacher lab grade stays.txt student01 --json | jq -r '.steps[0].passedAt'; }
+	{
+		echo "title: Stays"
+		step "topics list" "1 line with {prefix}stays"
+		step "topics list" "no line with {prefix}stays"
+	} >stays.txt
+	# An absence before the work is not recorded.
+	[ "$(results stays.txt student01 --step 2)" = "ungraded passed" ]
+	[ "$(passed_at)" = null ]
+	as student01 topics create student01.stays --wait
+	[ "$(results stays.txt student01)" = "passed failed" ]
+	time=$(passed_at)
+	[[ $time == 2???-??-??T??:??:??Z ]]
+	as student01 topics delete student01.stays --wait
+	sed -i 's/Do it/Reworded/' stays.txt
+	[ "$(results stays.txt student01)" = "passed passed" ]
+	[ "$(results stays.txt student02)" = "failed failed" ]
+	[ "$(results stays.txt student01 --step 1)" = "failed ungraded" ]
+	run -1 as student01 lab lesson stays.txt --step 1 --check
+	[ "$(passed_at)" = "$time" ]
+	sed -i 's/1 line/at least 1 line/' stays.txt
+	[ "$(results stays.txt student01)" = "failed failed" ]
+}
+
+@test "course: records are kept for a year, also in an older class, unless the teacher sets a time" {
+	local file=$BATS_FILE_TMPDIR/teacher/state/kavka/labs/lab/node-1/server.properties
+
+	run -0 as teacher configs describe --topic _lessons --all
+	out_has " retention.ms=31536000000"
+	sed -i '/^log.retention.hours/d; s/^\(log.cleaner.delete.retention.ms\)=.*/\1=5/' "$file"
+	as teacher lab up
+	grep -x log.retention.hours=8760 "$file"
+	[ "$(grep delete.retention "$file")" = log.cleaner.delete.retention.ms=5 ]
 }
 
 @test "course: only the teacher publishes, and only what a lesson may run" {
@@ -287,4 +344,23 @@ results()
 	as teacher lab grade any.txt zofieab --output csv >grades.csv
 	[ "$(head -c 3 grades.csv)" = $'\xef\xbb\xbf' ]
 	[ "$(tail -1 grades.csv)" = "any.txt,zofieab,\"'=Žofie(\"\"a,b\"\")\",1,1,complete," ]
+}
+
+@test "course: the grade sheet has the ids of Moodle's and Canvas's lists, also for namesakes" {
+	local moodle='First name,Last name,ID number,Department,Email address,Quiz: Number 1 (Real)'
+
+	enrol() { printf '%s\r\n' "$@" | as teacher lab up --students - --quiet; }
+	sheet() { as teacher lab grade any.txt "$@" --output csv | cut -d, -f 2,8- | tr -d '"'; }
+	{ echo "title: Any"; step "topics list" "at least 1 line"; } >any.txt
+	enrol "Jo Lee"
+	enrol "$moodle" "Jo,Lee,007,Art, Jo.Lee@x.test ,9"
+	enrol "$moodle" Jo,Lee,=8,Art,lee2@x.test,9 Jo,Lee,007,Art,Jo.Lee@x.test,9
+	run -0 sheet jolee jolee2 student01
+	out $'user,ID number,Email address\njolee,007,Jo.Lee@x.test\njolee2,\'=8,lee2@x.test\nstudent01,,'
+	enrol 'Student,ID,SIS User ID,SIS Login ID,Section,Quiz (7)' '  Points Possible,,,,,10' \
+		'Al Fox,31,s31,afox,A,9'
+	run -0 sheet alfox
+	out $'user,ID number,Email address,ID,SIS User ID,SIS Login ID,Section\nalfox,,,31,s31,afox,A'
+	enrol "Bo Ek,41,bo@x.test"
+	[ "$(as teacher lab grade any.txt boek --json | jq -r '.ids[].value' | xargs)" = "41 bo@x.test" ]
 }

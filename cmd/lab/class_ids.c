@@ -1,0 +1,108 @@
+/* The ids and email addresses of a class list, under the list's own column titles, so that the
+ * system that exported it can match the rows of a grade sheet. Stored as USER.TITLE=VALUE. */
+#include "cmd/cli/properties.h"
+#include "cmd/lab/class_int.h"
+#include "cmd/lab/secure.h"
+
+#include "base/limits.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define IDS_FILE "secure/ids.properties"
+#define TITLES_MAX 64
+
+int class_ids_load(struct props *stored, const struct lab *lab, struct err *err)
+{
+	const char *path = lab_path(lab, IDS_FILE);
+
+	props_init(stored);
+	return access(path, F_OK) == 0 ? props_read(stored, path, err) : 0;
+}
+
+int class_ids_save(const struct props *stored, const struct lab *lab, struct err *err)
+{
+	struct out text;
+	int rc;
+
+	out_init(&text, PROPS_FILE_BYTES_MAX);
+	for (size_t i = 0; i < stored->count; i++) {
+		properties_write(&text, stored->items[i].key, stored->items[i].value);
+		out_byte(&text, '\n');
+	}
+	out_byte(&text, '\0');
+	if (text.failed)
+		rc = err_set(err, E_TOO_LARGE, "the students' ids are too large");
+	else
+		rc = secure_write(lab_path(lab, IDS_FILE), (const char *)text.data, err);
+	out_fini(&text);
+	return rc;
+}
+
+static const char *ids_key(struct props *stored, const char *user, const char *title)
+{
+	return arena_printf(&stored->arena, "%s.%s", user, title);
+}
+
+static const char *ids_value(struct props *stored, const char *user, const char *title)
+{
+	const char *value = props_get(stored, ids_key(stored, user, title));
+
+	return value ? value : "";
+}
+
+bool class_ids_match(struct props *stored, const char *user, struct class_ids ids)
+{
+	bool has_match = false;
+
+	for (unsigned i = 0; i < ids.count; i++) {
+		const char *old = ids_value(stored, user, ids.items[i].title);
+
+		if (!*old || !*ids.items[i].value)
+			continue;
+		if (strcmp(old, ids.items[i].value) != 0)
+			return false;
+		has_match = true;
+	}
+	return has_match;
+}
+
+void class_ids_set(struct props *stored, const struct run *run, const char *user,
+		   struct class_ids ids)
+{
+	for (unsigned i = 0; i < ids.count; i++) {
+		const struct class_id *id = &ids.items[i];
+		const char *old = ids_value(stored, user, id->title);
+
+		if (*old && !*id->value)
+			continue;
+		if (*old && strcmp(old, id->value) != 0)
+			output_note(run, "'%s' of %s changes from %s to %s", id->title, user, old,
+				    id->value);
+		props_set(stored, ids_key(stored, user, id->title), id->value);
+	}
+}
+
+bool class_ids_have(struct class_ids ids, const char *title)
+{
+	for (unsigned i = 0; i < ids.count; i++)
+		if (strcmp(ids.items[i].title, title) == 0)
+			return true;
+	return false;
+}
+
+struct class_ids class_ids_get(struct props *stored, struct arena *a, const char *user)
+{
+	struct class_ids ids = {.items = arena_array(a, TITLES_MAX, sizeof(*ids.items))};
+
+	for (size_t i = 0; i < stored->count && ids.count < TITLES_MAX; i++) {
+		const char *dot = strchr(stored->items[i].key, '.');
+
+		if (dot && !class_ids_have(ids, dot + 1))
+			ids.items[ids.count++] = (struct class_id){
+				.title = arena_strdup(a, dot + 1),
+				.value = arena_strdup(a, ids_value(stored, user, dot + 1)),
+			};
+	}
+	return ids;
+}

@@ -1,0 +1,113 @@
+/* What a class keeps for the term.
+ *
+ * Each passed step is a file in the teacher's directory, so concurrent runs lose none.
+ * A step is identified by its lesson and its checks: rewording or moving it keeps the passes, and
+ * correcting a check discards them. */
+#include "cmd/lab/class_int.h"
+#include "cmd/lab/lesson_int.h"
+#include "cmd/lab/secure.h"
+
+#include "base/calendar.h"
+#include "base/clock.h"
+#include "base/text_file.h"
+#include "wire/crc32c.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define TIME_BYTES_MAX 64
+
+/* log.retention.hours yields to log.retention.minutes and log.retention.ms. */
+static const struct {
+	const char *key, *value;
+} one_year[] = {
+	{"log.retention.hours", "8760"},
+	{"log.cleaner.delete.retention.ms", "31536000000"},
+};
+
+/* Changing this function discards the passes of existing classes. */
+static const char *record_name(struct arena *a, const char *lesson, const struct lesson_step *step)
+{
+	static const char signs[] = {
+		[WANT_EXACTLY] = '=',
+		[WANT_AT_LEAST] = '>',
+		[WANT_AT_MOST] = '<',
+		[WANT_FAILURE] = '!',
+	};
+	const char *checks = "";
+
+	for (unsigned i = 0; i < step->check_count; i++) {
+		const struct lesson_want *want = &step->checks[i].want;
+
+		if (!step->checks[i].judges_answer)
+			checks =
+				arena_printf(a, "%s%s\n%c%u %d %s\n", checks,
+					     step->checks[i].command, signs[want->how], want->count,
+					     want->is_of_kinds, want->pattern ? want->pattern : "");
+	}
+	return arena_printf(a, "%s.%08x.passed", lesson, crc32c(checks, strlen(checks)));
+}
+
+int class_record_read(const struct lab *view, const char *lesson, const struct lesson_step *step,
+		      const char **passed_at, struct err *err)
+{
+	const char *path = lab_path(view, record_name(view->arena, lesson, step));
+	char *text;
+	size_t len;
+	int rc = text_file_read(path, TIME_BYTES_MAX, &text, &len);
+
+	*passed_at = NULL;
+	if (rc < 0)
+		return rc == -ENOENT ? 0 : err_sys(err, rc, "%s", path);
+	*passed_at = arena_strndup(view->arena, text, len);
+	free(text);
+	return 0;
+}
+
+int class_record_write(const struct lab *view, const char *lesson, const struct lesson_step *step,
+		       const char **passed_at, struct err *err)
+{
+	const struct calendar_time now = calendar_from_ms(clock_wall_ms());
+	struct out text;
+
+	out_init(&text, TIME_BYTES_MAX);
+	calendar_format_timestamp(&now, 0, &text);
+	*passed_at = arena_strndup(view->arena, (const char *)text.data, text.len);
+	out_fini(&text);
+	return secure_write_shared(view, record_name(view->arena, lesson, step), *passed_at, err);
+}
+
+/* Appends, because the teacher may have edited the file. */
+static int retention_append(struct arena *a, const char *path, struct err *err)
+{
+	const char *added = "";
+	struct props config;
+	char *text;
+	size_t len;
+	int rc = props_read_text(path, &text, &len, err);
+
+	if (rc < 0)
+		return rc;
+	props_init(&config);
+	rc = props_parse(&config, text, len, err);
+	for (unsigned i = 0; i < ARRAY_LEN(one_year); i++)
+		if (!props_get(&config, one_year[i].key))
+			added = arena_printf(a, "%s%s=%s\n", added, one_year[i].key,
+					     one_year[i].value);
+	if (rc == 0 && *added)
+		rc = secure_write(path, arena_printf(a, "%s\n%s", text, added), err);
+	props_fini(&config);
+	free(text);
+	return rc;
+}
+
+int class_record_set_retention(const struct lab *lab, struct err *err)
+{
+	int rc = 0;
+
+	for (unsigned i = 0; i < lab->node_count && rc == 0; i++)
+		rc = retention_append(
+			lab->arena, lab_node_path(lab, lab->nodes[i].id, "server.properties"), err);
+	return rc;
+}
