@@ -1,7 +1,11 @@
+#define SAY_PLACE "perf"
 #include "cmd/perf/payloads.h"
 
+#include "base/java_regex.h"
 #include "base/mem.h"
+#include "base/say.h"
 #include "base/text_file.h"
+#include "base/utf8.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -41,17 +45,10 @@ static void payloads_add(struct payloads *p, const char *data, size_t len)
 	p->items[p->count++] = (struct str){data, len};
 }
 
-int payloads_file(struct payloads *p, const char *path, const char *delimiter, uint64_t seed,
-		  struct err *err)
+static void payloads_split(struct payloads *p, const char *delimiter)
 {
 	size_t delimiter_len = strlen(delimiter), start = 0;
-	int rc;
 
-	*p = (struct payloads){.kind = PAYLOAD_FILE};
-	rng_init(&p->rng, seed);
-	rc = text_file_read(path, PAYLOAD_FILE_BYTES_MAX, &p->data, &p->len);
-	if (rc < 0)
-		return err_sys(err, rc, "%s", path);
 	for (size_t i = 0; i < p->len && delimiter_len > 0; i++) {
 		if (p->len - i < delimiter_len ||
 		    memcmp(p->data + i, delimiter, delimiter_len) != 0)
@@ -62,6 +59,62 @@ int payloads_file(struct payloads *p, const char *path, const char *delimiter, u
 	}
 	if (start < p->len)
 		payloads_add(p, p->data + start, p->len - start);
+}
+
+/* Scanner.next() skips one delimiter, and returns the text up to the next. */
+static void payloads_scan(struct payloads *p, const pcre2_code *delimiter)
+{
+	pcre2_match_data *match = pcre2_match_data_create_from_pattern(delimiter, NULL);
+	const size_t *found = pcre2_get_ovector_pointer(match);
+
+	for (size_t start = 0, end; start < p->len; start = end) {
+		if (pcre2_match(delimiter, (PCRE2_SPTR)p->data, p->len, start,
+				PCRE2_NO_UTF_CHECK | PCRE2_ANCHORED | PCRE2_NOTEMPTY_ATSTART, match,
+				NULL) > 0)
+			start = found[1];
+		end = p->len;
+		if (pcre2_match(delimiter, (PCRE2_SPTR)p->data, p->len, start,
+				PCRE2_NO_UTF_CHECK | PCRE2_NOTEMPTY_ATSTART, match, NULL) > 0)
+			end = found[0];
+		if (start < p->len)
+			payloads_add(p, p->data + start, end - start);
+	}
+	pcre2_match_data_free(match);
+}
+
+/* Gives the pattern; NULL if the delimiter is not one. */
+static pcre2_code *payloads_pattern(const char *delimiter)
+{
+	struct err why;
+	pcre2_code *pattern = java_regex_new(str_of(delimiter), &why);
+
+	if (!pattern)
+		say_warn("--payload-delimiter %s; it is taken literally", why.text);
+	else if (java_regex_matches(pattern, STR_LIT("")))
+		say_warn("--payload-delimiter '%s' is a regular expression that matches the empty "
+			 "string; a backslash makes a character literal",
+			 delimiter);
+	return pattern;
+}
+
+int payloads_file(struct payloads *p, const char *path, const char *delimiter, bool is_regex,
+		  uint64_t seed, struct err *err)
+{
+	pcre2_code *pattern = NULL;
+	int rc;
+
+	*p = (struct payloads){.kind = PAYLOAD_FILE};
+	rng_init(&p->rng, seed);
+	rc = text_file_read(path, PAYLOAD_FILE_BYTES_MAX, &p->data, &p->len);
+	if (rc < 0)
+		return err_sys(err, rc, "%s", path);
+	if (is_regex && utf8_is_valid((struct str){p->data, p->len}))
+		pattern = payloads_pattern(delimiter);
+	if (pattern)
+		payloads_scan(p, pattern);
+	else
+		payloads_split(p, strcmp(delimiter, "\\n") == 0 ? "\n" : delimiter);
+	pcre2_code_free(pattern);
 	if (p->count == 0)
 		return err_set(err, E_INVALID, "%s is empty", path);
 	return 0;

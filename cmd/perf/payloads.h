@@ -22,9 +22,10 @@ struct payloads {
 /* Letters A to Z, `size_bytes` of them a record. */
 void payloads_random(struct payloads *p, size_t size_bytes, uint64_t seed);
 void payloads_counter(struct payloads *p);
-/* The file's parts between delimiters, one at random for each record. -errno, E_INVALID. */
+/* The file's parts between delimiters, one at random for each record. With `is_regex` it is split
+ * as by Java's Scanner, unless Java would refuse the pattern or the file. -errno, E_INVALID. */
 MUST_USE int payloads_file(struct payloads *p, const char *path, const char *delimiter,
-			   uint64_t seed, struct err *err);
+			   bool is_regex, uint64_t seed, struct err *err);
 void payloads_fini(struct payloads *p);
 
 /* Of record number `n`; borrowed until the next call. */

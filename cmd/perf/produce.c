@@ -62,7 +62,8 @@ static const struct opt produce_opts[] = {
 	 .summary = "A file of payloads, chosen at random",
 	 .help = "A file of payloads, one of which is chosen at random for each record."},
 	{"payload-delimiter", OPT_STRING, AT(payload_delimiter), .arg = "text", .value = "\\n",
-	 .help = "The delimiter between payloads in the file."},
+	 .help = "The delimiter between payloads in the file; for kafka-producer-perf-test, a "
+		 "regular expression."},
 	{"payload-monotonic", OPT_FLAG, AT(payload_monotonic),
 	 .summary = "Use increasing integers as values",
 	 .help = "Use increasing integers (0, 1, 2 and so on) as values."},
@@ -287,9 +288,7 @@ static int payloads_open(struct producing *p, struct err *err)
 		output_say("Reading payloads from: %s\n", absolute_path(path, text));
 	if (p->run->is_apache && (stat(path, &st) < 0 || st.st_size == 0))
 		return err_set(err, E_INVALID, "File does not exist or empty file provided.");
-	rc = payloads_file(&p->payloads, path,
-			   strcmp(args->payload_delimiter, "\\n") == 0 ? "\n"
-								       : args->payload_delimiter,
+	rc = payloads_file(&p->payloads, path, args->payload_delimiter, p->run->is_apache,
 			   (uint64_t)args->random_seed, err);
 	if (rc == 0 && !p->is_json)
 		output_say("Number of records read: %zu\n", p->payloads.count);

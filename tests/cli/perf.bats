@@ -55,6 +55,17 @@ stamp='[0-9]{4}-[0-9]{2}-[0-9]{2} [0-9]{2}:[0-9]{2}:[0-9]{2}:[0-9]{3}'
 	[ "$(got "$T" | sort -n | xargs)" = "$(seq 0 19 | xargs)" ]
 }
 
+@test "perf: the payload delimiter is a regular expression" {
+	local row
+
+	printf '\r\na|b\r\n\r\nč\r\n' >payloads
+	for row in '3 \r\n' '2 \s+' '2 \|' '12 |'; do
+		run --separate-stderr -0 perf_produce --num-records 1 --throughput -1 \
+			--payload-file payloads --payload-delimiter "${row#* }"
+		[ "${lines[1]}" = "Number of records read: ${row% *}" ]
+	done
+}
+
 @test "perf: payloads out of a file" {
 	printf 'a;b;c' >payloads
 	run --separate-stderr perf_produce --num-records 30 --payload-file payloads --payload-delimiter ';' --throughput -1

@@ -103,7 +103,11 @@ static void test_payloads(void **state)
 	(void)state;
 	assert_int_equal(write(fd, "one;;three", 10), 10);
 	close(fd);
-	assert_int_equal(payloads_file(&p, path, ";", 0, &err), 0);
+	/* An invalid pattern is taken literally. */
+	assert_int_equal(payloads_file(&p, path, "*;", true, 0, &err), 0);
+	assert_int_equal(p.count, 1);
+	payloads_fini(&p);
+	assert_int_equal(payloads_file(&p, path, ";", false, 0, &err), 0);
 	assert_int_equal(p.count, 3);
 	for (int i = 0; i < 100; i++) {
 		struct slice s = payloads_next(&p, i);
@@ -123,7 +127,7 @@ static void test_payloads(void **state)
 	payloads_fini(&p);
 	payloads_counter(&p);
 	assert_memory_equal(payloads_next(&p, 42).data, "42", 2);
-	assert_int_equal(payloads_file(&p, "/nosuch", ";", 0, &err), -ENOENT);
+	assert_int_equal(payloads_file(&p, "/nosuch", ";", false, 0, &err), -ENOENT);
 }
 
 int main(void)
