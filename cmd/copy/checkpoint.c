@@ -392,13 +392,13 @@ int checkpoint_choose_group(struct copying *c, struct err *err)
 /* How long the target keeps the copy of a source record; 0: not known. */
 static int64_t target_retention_ms(const struct copying *c, const struct copy_target *target)
 {
-	if (target->retention_ms == INT64_MAX ||
-	    (target->retention_ms == 0 && target->is_compacted))
+	if (target->expiry.retention_ms == INT64_MAX ||
+	    (target->expiry.retention_ms == 0 && target->is_compacted))
 		return INT64_MAX;
 	/* A filter may have dropped all recent records. */
 	if (c->options.selector || c->options.pipe)
 		return 0;
-	return target->retention_ms;
+	return target->expiry.retention_ms;
 }
 
 static bool group_has_consumed(const struct group_view *group, const struct copy_target *target)

@@ -22,6 +22,7 @@
 #include "transfer/planner.h"
 #include "transfer/reader.h"
 #include "transfer/relay.h"
+#include "transfer/expiry.h"
 #include "transfer/retry.h"
 
 #define COPY_NO_END INT64_MAX
@@ -46,10 +47,8 @@ struct copy_target {
 	bool had_records;        /* when this run first saw the topic of this id */
 	bool is_emptied;         /* then it had deleted all of them; until that is examined */
 	int64_t end_offset_sum;  /* of its partitions, then */
-	int64_t retention_ms;    /* 0: none, or not known */
-	bool is_restamped;       /* with LogAppendTime */
 	bool is_compacted;       /* as far as it is known */
-	bool is_expiry_noted;
+	struct expiry expiry;
 	bool is_wanted; /* origin.c has the client keep its metadata */
 };
 
@@ -221,7 +220,7 @@ struct copy_part *plan_part(const struct copying *c, struct str topic, int32_t i
 MUST_USE int targets_create_missing(struct copying *c, struct copy_topic *const *topics,
 				    size_t count, struct err *err);
 /* Once for each source and its target: reports the target's configs that would remove or alter
- * records, and sets its `retention_ms` and `is_compacted`. */
+ * records, and sets its `expiry` and `is_compacted`. */
 MUST_USE int targets_compare_configs(struct copying *c, struct err *err);
 /* Reports if the target's retention has already passed for a record of this timestamp. */
 void targets_note_expiry(const struct copying *c, struct copy_target *target, int64_t timestamp);

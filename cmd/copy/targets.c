@@ -9,10 +9,8 @@
  * what they would do to the records (transfer/conflict.h) is reported, not refused. */
 #include "cmd/copy/copy_int.h"
 
-#include "base/clock.h"
 #include "transfer/conflict.h"
 
-#include <inttypes.h>
 #include <string.h>
 
 /* Whether `a` keeps or accepts more than `b`, by a config that both have. */
@@ -177,12 +175,11 @@ static void target_compare(struct copying *c, struct copy_topic *t,
 {
 	struct conflict conflict = conflict_find(source, configs, arena);
 	struct copy_target *target = t->target;
-	bool expires = !target->is_created && topic_configs_has_policy(configs, "delete");
 
 	t->is_compared = true;
-	target->retention_ms = expires ? topic_configs_limit(configs, "retention.ms") : 0;
-	target->is_restamped =
-		str_is(topic_configs_get(configs, "message.timestamp.type"), "LogAppendTime");
+	expiry_configure(&target->expiry, configs);
+	if (target->is_created)
+		target->expiry.retention_ms = 0; /* it keeps what its source keeps */
 	if (!configs->error)
 		target->is_compacted = topic_configs_has_policy(configs, "compact");
 	if (conflict.kind != CONFLICT_NONE)
@@ -234,14 +231,10 @@ int targets_compare_configs(struct copying *c, struct err *err)
 
 void targets_note_expiry(const struct copying *c, struct copy_target *target, int64_t timestamp)
 {
-	if (target->retention_ms == 0 || target->is_restamped || target->is_expiry_noted ||
-	    timestamp < 0 || clock_wall_ms() - timestamp <= target->retention_ms)
-		return;
-	target->is_expiry_noted = true;
-	copying_note(c,
-		     "%.*s has retention.ms=%" PRId64 " and gets records that are older: it may "
-		     "delete them at once",
-		     STR(target->name), target->retention_ms);
+	struct err warning;
+
+	if (expiry_warns(&target->expiry, target->name, timestamp, &warning))
+		copying_note(c, "%s", warning.text);
 }
 
 static int target_grown(void *ctx, void *owner, int rc, struct err *err)

@@ -110,8 +110,8 @@ bool topic_config_is_suspended(const struct transfer_config *config)
 	return value && !config->is_inherited && str_is(config->value, value);
 }
 
-static void configs_take(struct topic_configs *configs,
-			 const struct describe_configs_response_result *result, struct arena *arena)
+void topic_configs_take(struct topic_configs *configs,
+			const struct describe_configs_response_result *result, struct arena *arena)
 {
 	configs->error = result->error_code;
 	configs->error_message = result->error_message;
@@ -144,7 +144,7 @@ int topic_configs_read(struct client *client, struct topic_configs *topics, size
 		names[i] = topics[i].topic;
 	rc = admin_configs_read(client, &query, arena, &results, err);
 	for (size_t i = 0; rc == 0 && i < count; i++)
-		configs_take(&topics[i], &results[i], arena);
+		topic_configs_take(&topics[i], &results[i], arena);
 	return rc;
 }
 

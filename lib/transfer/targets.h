@@ -89,6 +89,9 @@ MUST_USE int targets_grow(struct client *client, const struct target_growth *top
 /* Fills in each of at most TARGETS_CHUNK_MAX, by its `topic`, in `arena`. */
 MUST_USE int topic_configs_read(struct client *client, struct topic_configs *topics, size_t count,
 				struct arena *arena, struct err *err);
+/* The same from a result of DescribeConfigs, which `configs` then borrows from. */
+void topic_configs_take(struct topic_configs *configs,
+			const struct describe_configs_response_result *result, struct arena *arena);
 /* 0, or its `error` as E_KAFKA. */
 MUST_USE int topic_configs_check(const struct topic_configs *configs, struct err *err);
 /* NULL, and a null string, if there is none. */
