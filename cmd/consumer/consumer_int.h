@@ -15,8 +15,8 @@
 #include "cmd/consumer/writer.h"
 
 #include "client/consumer.h"
+#include "client/key_partition.h"
 #include "format/collector.h"
-#include "format/key_partition.h"
 #include "format/place.h"
 #include "format/range.h"
 

@@ -1,5 +1,5 @@
-/* Which partition a record goes to: murmur2 of the key as Java has it; without a key the sticky
- * partition, which changes when a batch is full, and prefers brokers with short queues. */
+/* Which partition a record goes to: by the hash of its key; without a key the sticky partition,
+ * which changes when a batch is full, and prefers brokers with short queues. */
 #include "client/producer_int.h"
 
 #include "base/mem.h"
@@ -128,7 +128,9 @@ int32_t partition_choose(struct producer *p, struct ptopic *t, const struct prod
 	if (r->partition >= 0)
 		return r->partition < t->part_count ? r->partition : E_INVALID;
 	if (r->key.data && (r->hashes_key || (!p->round_robin && !p->ignore_keys)))
-		return murmur2_partition(r->key.data, r->key.len, t->part_count);
+		return key_partition(p->options.key_partitioner,
+				     (struct str){(const char *)r->key.data, r->key.len},
+				     t->part_count);
 	if (p->round_robin)
 		return partition_in_turn(p, t);
 	if (t->sticky < 0 || t->sticky >= t->part_count) {

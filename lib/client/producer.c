@@ -82,6 +82,7 @@ int producer_new(struct producer **out, struct client *client,
 	p->producer_id = -1;
 	p->producer_epoch = -1;
 	p->txn.id = str_of(client_config_str(client->cfg, CC_TRANSACTIONAL_ID));
+	p->txn.timeout_ms = (int32_t)client_config_int(client->cfg, CC_TRANSACTION_TIMEOUT_MS);
 	p->txn.wants_epoch = true;
 	arena_init(&p->txn.arena);
 	client_watch(client, &p->watcher);

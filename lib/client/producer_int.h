@@ -130,6 +130,7 @@ struct producer_flow {
 
 struct txn {
 	struct str id;      /* transactional.id; null: no transactions */
+	int32_t timeout_ms;
 	int version;        /* transaction.version of the cluster, 0 to 2 */
 	uint64_t number;    /* of the newest transaction, from 1 */
 	bool is_open;       /* from producer_begin() to its end */

@@ -112,7 +112,27 @@ static void txn_take_epoch(struct producer *p, int64_t producer_id, int16_t prod
 	idempotence_restart(p);
 }
 
-static int txn_ask_epoch(struct producer *p, struct err *err)
+/* Reading transaction.max.timeout.ms takes a permission on the cluster that producers seldom have,
+ * so its usual values are tried in turn. Returns false if there is nothing left to try. */
+static bool txn_lower_timeout(struct producer *p)
+{
+	static const int32_t limits_ms[] = {600000, 300000, 180000, 120000, 60000,
+					    30000,  10000,  5000,   1000};
+
+	if (!p->options.lowers_txn_timeout ||
+	    client_config_is_set(p->client->cfg, CC_TRANSACTION_TIMEOUT_MS))
+		return false;
+	for (size_t i = 0; i < ARRAY_LEN(limits_ms); i++) {
+		if (limits_ms[i] < p->txn.timeout_ms) {
+			p->txn.timeout_ms = limits_ms[i];
+			return true;
+		}
+	}
+	return false;
+}
+
+/* E_AGAIN: the timeout was refused, and has been lowered. */
+static int txn_init_producer_id(struct producer *p, struct err *err)
 {
 	struct init_producer_id_request request;
 	const struct init_producer_id_response *r;
@@ -126,17 +146,33 @@ static int txn_ask_epoch(struct producer *p, struct err *err)
 
 	WIRE_INIT(init_producer_id_request, &request);
 	request.transactional_id = p->txn.id;
-	request.transaction_timeout_ms =
-		(int32_t)client_config_int(p->client->cfg, CC_TRANSACTION_TIMEOUT_MS);
+	request.transaction_timeout_ms = p->txn.timeout_ms;
 	request.producer_id = p->producer_id;
 	request.producer_epoch = p->producer_epoch;
 	rc = txn_call(p, &call, err);
 	r = call.response;
-	if (rc == 0 && r->error_code)
+	if (rc == 0 && r->error_code == KERR_INVALID_TRANSACTION_TIMEOUT && txn_lower_timeout(p))
+		rc = E_AGAIN;
+	else if (rc == 0 && r->error_code)
 		rc = txn_refused(p, r->error_code, "requesting a producer id for", err);
 	else if (rc == 0)
 		txn_take_epoch(p, r->producer_id, r->producer_epoch);
 	call_fini(&call);
+	return rc;
+}
+
+static int txn_ask_epoch(struct producer *p, struct err *err)
+{
+	int32_t wanted_ms = p->txn.timeout_ms;
+	int rc;
+
+	do {
+		rc = txn_init_producer_id(p, err);
+	} while (rc == E_AGAIN);
+	if (rc == 0 && p->txn.timeout_ms < wanted_ms)
+		say_warn("using transaction.timeout.ms=%d because of the broker's "
+			 "transaction.max.timeout.ms: a longer transaction is aborted",
+			 p->txn.timeout_ms);
 	return rc;
 }
 

@@ -1,7 +1,7 @@
 /* The partition that a producer's default partitioner chooses for a key. Client libraries use
  * different hashes, and a topic does not record which. Pure. */
-#ifndef KAVKA_FORMAT_KEY_PARTITION_H
-#define KAVKA_FORMAT_KEY_PARTITION_H
+#ifndef KAVKA_CLIENT_KEY_PARTITION_H
+#define KAVKA_CLIENT_KEY_PARTITION_H
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -18,7 +18,7 @@ enum key_partitioner {
 /* One of KEY_PARTITIONER_WORDS. 0 or E_USAGE. */
 MUST_USE int key_partitioner_parse(const char *word, enum key_partitioner *out, struct err *err);
 
-/* `key` is as it is stored; `partition_count` > 0. */
+/* `key` is as it is stored; `partition_count` > 0. Without a partitioner, Java's applies. */
 int32_t key_partition(enum key_partitioner partitioner, struct str key, int32_t partition_count);
 
 #endif

@@ -1,4 +1,4 @@
-#include "format/key_partition.h"
+#include "client/key_partition.h"
 
 #include "wire/murmur2.h"
 
@@ -39,6 +39,5 @@ int32_t key_partition(enum key_partitioner partitioner, struct str key, int32_t 
 				 (uint32_t)partition_count);
 	if (partitioner == KEY_PARTITIONER_SARAMA)
 		return abs((int32_t)fnv1a(key) % partition_count);
-	assert(partitioner == KEY_PARTITIONER_JAVA);
 	return murmur2_partition(key.data, key.len, partition_count);
 }
