@@ -74,7 +74,8 @@ static int importing_open(struct producing *p, struct importing *im, struct err 
 					     .types = args->column_types.items,
 					     .type_count = args->column_types.count,
 					     .has_delimiter = args->delimiter != NULL,
-					     .is_key_json = p->maker.json.key_as_json,
+					     .is_key_json = p->maker.json.readings[SERDE_KEY] ==
+							    JSON_READ_JSON,
 					     .has_decimal_comma = args->has_decimal_comma};
 	struct serde_root key_schema = {0};
 	int rc = csv_delimiter_parse(args->delimiter, &reading.delimiter, err);

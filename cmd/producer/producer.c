@@ -152,8 +152,9 @@ static const struct opt producer_opts[] = {
 		 "null.marker."},
 	{"partitioner", OPT_STRING, AT(partitioner), .arg = "name", .complete = COMPLETE_WORDS,
 	 .words = PARTITIONER_WORDS, .flags = OPT_OWN,
-	 .help = "The partitioner, which also overrides a record's own partition: java (murmur2 "
-		 "hash of the key), sticky (ignores keys) or round-robin."},
+	 .help = "The partitioner, which also overrides a record's own partition: java, "
+		 "librdkafka or sarama (that client's hash of the key), sticky (ignores keys) or "
+		 "round-robin."},
 	{"transactional-id", OPT_STRING, AT(transactional_id), .arg = "id", .flags = OPT_OWN,
 	 .help = "Send the input in a transaction with this transactional id; read_committed "
 		 "consumers see all of it or none."},

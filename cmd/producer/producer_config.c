@@ -64,6 +64,19 @@ static int check_csv(const struct run *run, const struct producer_args *args, st
 	return opt_conflict(run, "null-marker", "input", err);
 }
 
+static int check_partitioner(struct producer_args *args, struct err *err)
+{
+	const char *name = args->partitioner;
+
+	if (key_partitioner_parse(name, &args->key_partitioner, NULL) == 0 ||
+	    word_in(PARTITIONER_WORDS, name, strlen(name)))
+		return 0;
+	return err_set(err, E_USAGE,
+		       "--partitioner must be java, librdkafka, sarama, sticky or round-robin, "
+		       "not %s",
+		       name);
+}
+
 /* The rules between kavka's own options. */
 static int check_own(const struct run *run, struct producer_args *args, struct err *err)
 {
@@ -86,6 +99,8 @@ static int check_own(const struct run *run, struct producer_args *args, struct e
 		rc = check_csv(run, args, err);
 	if (rc == 0)
 		rc = opt_conflict(run, "partition", "partitioner", err);
+	if (rc == 0 && args->partitioner)
+		rc = check_partitioner(args, err);
 	if (rc == 0 && args->key_delimiter && args->input && strcmp(args->input, "text") != 0)
 		rc = err_set(
 			err, E_USAGE,
@@ -255,27 +270,11 @@ static int config_options(const struct run *run, const struct producer_args *arg
 /* --partitioner in the words of the configs. */
 static int config_partitioner(const char *name, struct client_config *config, struct err *err)
 {
-	static const struct {
-		const char *name, *class, *ignore_keys;
-	} rows[] = {
-		{"java", "", "false"},
-		{"sticky", "", "true"},
-		{"round-robin", "org.apache.kafka.clients.producer.RoundRobinPartitioner", "false"},
-	};
+	const char *class = strcmp(name, "round-robin") == 0 ? "RoundRobinPartitioner" : "";
+	const char *ignores = strcmp(name, "sticky") == 0 ? "true" : "false";
+	int rc = client_config_set(config, "partitioner.class", class, err);
 
-	for (unsigned i = 0; name && i < ARRAY_LEN(rows); i++) {
-		int rc;
-
-		if (strcmp(name, rows[i].name) != 0)
-			continue;
-		rc = client_config_set(config, "partitioner.class", rows[i].class, err);
-		return rc < 0 ? rc
-			      : client_config_set(config, "partitioner.ignore.keys",
-						  rows[i].ignore_keys, err);
-	}
-	return name ? err_set(err, E_USAGE,
-			      "--partitioner must be java, sticky or round-robin, not %s", name)
-		    : 0;
+	return rc < 0 ? rc : client_config_set(config, "partitioner.ignore.keys", ignores, err);
 }
 
 struct client_config *producer_config(const struct run *run, const struct producer_args *args,
@@ -294,7 +293,7 @@ struct client_config *producer_config(const struct run *run, const struct produc
 	}
 	if (rc == 0)
 		rc = config_options(run, args, config, err);
-	if (rc == 0)
+	if (rc == 0 && args->partitioner)
 		rc = config_partitioner(args->partitioner, config, err);
 	if (rc == 0 && run->is_apache)
 		rc = producer_apache_config(run, config, err);
@@ -302,8 +301,10 @@ struct client_config *producer_config(const struct run *run, const struct produc
 		rc = client_config_set(config, "transactional.id", args->transactional_id, err);
 	/* The input may take long, and somebody who types longer. */
 	if (rc == 0 && client_config_str(config, CC_TRANSACTIONAL_ID) &&
-	    !client_config_is_set(config, CC_TRANSACTION_TIMEOUT_MS))
+	    !client_config_is_set(config, CC_TRANSACTION_TIMEOUT_MS)) {
 		rc = config_number(config, CC_TRANSACTION_TIMEOUT_MS, TRANSACTION_TIMEOUT_MS, err);
+		client_config_mark_default(config, CC_TRANSACTION_TIMEOUT_MS);
+	}
 	/* It belongs to the option, whatever the properties say. */
 	if (rc == 0)
 		rc = connect_set_servers(&args->cluster, config, err);

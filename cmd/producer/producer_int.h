@@ -35,6 +35,7 @@ struct producer_args {
 	struct opt_list files, values;
 	bool tombstone, verbose;
 	const char *null_marker, *partitioner;
+	enum key_partitioner key_partitioner; /* if `partitioner` names one */
 	const char *transactional_id;
 	int64_t transaction_records; /* 0: all of the input */
 	bool is_dry_run;
@@ -52,7 +53,7 @@ struct producer_args {
 
 #define CSV_INPUT_OPT_NAMES                                                                       \
 	"key-column keep-key-column columns column-type delimiter encoding decimal-comma skip-lines"
-#define PARTITIONER_WORDS "java sticky round-robin"
+#define PARTITIONER_WORDS KEY_PARTITIONER_WORDS " sticky round-robin"
 
 /* The rules between options, and the notices about old spellings; merges those into the new ones.
  * 0 or E_USAGE. */

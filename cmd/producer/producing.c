@@ -84,6 +84,8 @@ static int producing_start(struct producing *p, struct err *err)
 					   .ctx = &p->delivery,
 					   .want_tags = true,
 					   .isolates_invalid = true,
+					   .lowers_txn_timeout = true,
+					   .key_partitioner = p->args->key_partitioner,
 					   .wants_receipts = p->args->policy->wants_receipts};
 	int rc = producing_greet(p, err);
 
@@ -139,6 +141,7 @@ int producing_run(struct producing *p)
 	if (signals_came())
 		uv_run(client_loop(p->connection.client), UV_RUN_NOWAIT);
 	code = producing_end(p, rc, &err);
+	timestamps_fini(p);
 	typing_report_creation(p);
 	if (code == EXIT_OK)
 		delivery_resumed(&p->delivery);
@@ -258,6 +261,8 @@ int producing_send(struct producing *p, const struct line_record *r, struct err 
 	if (rc < 0)
 		return producing_refused(p, r, rc, err);
 	p->done_line = p->maker.line_number + p->maker.extra_line_count;
+	if (r->timestamp >= 0)
+		timestamps_check(p, r->topic, r->timestamp);
 	if (p->args->sync) {
 		rc = producer_flush(p->producer, -1, err);
 		p->is_told = rc < 0 && p->delivery.failed_count > 0 && !p->delivery.silent;

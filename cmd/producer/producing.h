@@ -8,6 +8,7 @@
 #include "cmd/producer/delivery.h"
 #include "cmd/producer/generating.h"
 #include "cmd/producer/producer_int.h"
+#include "cmd/producer/timestamps.h"
 #include "cmd/producer/txns.h"
 
 #include "format/line_reader.h"
@@ -24,6 +25,7 @@ struct producing {
 	bool may_discard_values; /* the warning about --tombstone was printed, and not declined */
 	struct delivery delivery;
 	struct txns txns;
+	struct timestamps timestamps;
 	struct signals signals;
 	/* Standard input */
 	struct line_reader lines;

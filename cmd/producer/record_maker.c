@@ -1,8 +1,10 @@
+#define SAY_PLACE "producer"
 #include "cmd/producer/record_maker.h"
 #include "cmd/producer/producer_int.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/say.h"
 #include "base/units.h"
 #include "base/utf8.h"
 #include "format/field.h"
@@ -27,6 +29,23 @@ static int maker_format(struct record_maker *m, const char *name, struct err *er
 	return name ? err_set(err, E_USAGE,
 			      "--input must be text, json, csv, hex, base64 or file, not %s", name)
 		    : 0;
+}
+
+/* How JSON input is read for a --key-format or --value-format, which may be NULL. */
+static int maker_reading(struct record_maker *m, enum serde_part part, const char *format,
+			 struct err *err)
+{
+	bool is_auto = str_is(str_of(format), SERDE_AUTO);
+
+	if (is_auto && m->format != INPUT_JSON)
+		return err_set(err, E_USAGE,
+			       "the format " SERDE_AUTO " is only for consuming and for --input "
+			       "json; registry writes with the subject's latest schema");
+	if (is_auto)
+		m->json.readings[part] = JSON_READ_AUTO;
+	else if (field_format_is_json(format))
+		m->json.readings[part] = JSON_READ_JSON;
+	return 0;
 }
 
 /* "NAME=VALUE", or "NAME:VALUE" as other tools have it: whichever comes first. */
@@ -71,17 +90,12 @@ int record_maker_init(struct record_maker *m, const struct producer_args *args, 
 		.ignore_partition = args->partitioner != NULL,
 	};
 	json_reader_init(&m->json);
-	m->json.key_as_json = field_format_is_json(serde_format(&args->registry, SERDE_KEY));
-	m->json.value_as_json = field_format_is_json(serde_format(&args->registry, SERDE_VALUE));
 	out_init(&m->repaired, SIZE_MAX / 2);
 	rc = record_reader_init(&m->reader, props, err);
-	if (rc == 0 && (str_is(str_of(args->registry.key_format), SERDE_AUTO) ||
-			str_is(str_of(args->registry.value_format), SERDE_AUTO)))
-		rc = err_set(err, E_USAGE,
-			     "the format " SERDE_AUTO " is only for consuming; registry writes "
-			     "with the subject's latest schema");
 	if (rc == 0)
 		rc = maker_format(m, args->input, err);
+	for (enum serde_part part = SERDE_KEY; rc == 0 && part <= SERDE_VALUE; part++)
+		rc = maker_reading(m, part, serde_format(&args->registry, part), err);
 	digits_reader_init(&m->digits, m->format == INPUT_BASE64);
 	if (rc == 0)
 		rc = maker_timestamp(m, args->timestamp, err);
@@ -117,6 +131,31 @@ static int maker_text(struct record_maker *m, struct str line, struct line_recor
 	return rc;
 }
 
+static void maker_warn_of_format(struct record_maker *m, enum serde_part part)
+{
+	const char *word = part == SERDE_KEY ? "key" : "value";
+
+	if (!serde_origin_is_set(&m->json.origins[part]) || serde_has(m->serde, part) ||
+	    m->has_warned_of_format[part])
+		return;
+	m->has_warned_of_format[part] = true;
+	say_warn("line %lld: a %s that was read with a schema is written as text; --%s-format auto "
+		 "serializes it again, and --%s-format string keeps the text",
+		 (long long)m->line_number, word, word, word);
+}
+
+static int maker_json(struct record_maker *m, struct str line, struct line_record *out,
+		      struct err *err)
+{
+	int rc = json_reader_parse(&m->json, line, out, err);
+
+	if (rc == 0 && !out->key_is_bytes)
+		maker_warn_of_format(m, SERDE_KEY);
+	if (rc == 0 && !out->value_is_bytes && !m->is_tombstone)
+		maker_warn_of_format(m, SERDE_VALUE);
+	return rc;
+}
+
 /* The fixed headers, then the line's, except the schema id of a part that is serialized again. */
 static void maker_headers(struct record_maker *m, struct line_record *out)
 {
@@ -146,7 +185,7 @@ static int maker_encode(struct record_maker *m, enum serde_part part, struct str
 
 	if (!serde_has(m->serde, part))
 		return 0;
-	rc = serde_encode(m->serde, part, topic, text, bytes, err);
+	rc = serde_encode_from(m->serde, part, topic, &m->json.origins[part], text, bytes, err);
 	return rc < 0 ? err_add(err, rc, "line %lld", (long long)m->line_number) : 0;
 }
 
@@ -192,7 +231,7 @@ int record_maker_line(struct record_maker *m, struct str line, struct line_recor
 
 	m->line_number++;
 	if (m->format == INPUT_JSON)
-		rc = json_reader_parse(&m->json, line, out, err);
+		rc = maker_json(m, line, out, err);
 	else if (m->format == INPUT_TEXT)
 		rc = maker_text(m, line, out, err);
 	else

@@ -208,29 +208,40 @@ static bool take_milliseconds(const char *text, int64_t *out)
 
 /* Kafka dates from 2011, so a timestamp that is before 1973 as milliseconds but after it as seconds
  * was probably meant as seconds. */
-static void warn_of_seconds(int64_t ms)
+static bool warn_of_seconds(int64_t ms)
 {
-	if (ms >= MARCH_1973_S && ms < MARCH_1973_MS)
-		say_warn("%" PRId64 " ms after 1970 is in 1970 to 1973; if these are seconds, "
-			 "write %" PRId64 "000",
-			 ms, ms);
+	if (ms < MARCH_1973_S || ms >= MARCH_1973_MS)
+		return false;
+	say_warn("%" PRId64 " ms after 1970 is in 1970 to 1973; if these are seconds, "
+		 "write %" PRId64 "000",
+		 ms, ms);
+	return true;
 }
 
 /* The digits of `date +%Y%m%d`, alone or with %H%M or %H%M%S, are far from any recent timestamp. */
-static void warn_of_date(const char *digits)
+static bool warn_of_date(int64_t number)
 {
-	size_t len = strlen(digits);
-	char date[40];
+	bool has_minutes = number / 10000000000 == 20, has_seconds = number / 1000000000000 == 20;
+	bool has_time = has_minutes || has_seconds;
+	char digits[24], date[40];
 	int64_t ms;
 
-	if ((len != 8 && len != 12 && len != 14) || strncmp(digits, "20", 2) != 0)
-		return;
+	if (!has_time && number / 1000000 != 20)
+		return false;
+	snprintf(digits, sizeof(digits), "%" PRId64, number);
 	snprintf(date, sizeof(date), "%.4s-%.2s-%.2sT%.2s:%.2s:%.2s", digits, digits + 4,
-		 digits + 6, len > 8 ? digits + 8 : "00", len > 8 ? digits + 10 : "00",
-		 len > 12 ? digits + 12 : "00");
-	if (java_time_parse(date, &ms, NULL) == 0)
-		say_warn("%s is read as milliseconds after 1970; if this is a date, write %.*s",
-			 digits, len > 8 ? (int)sizeof(date) : (int)DATE_LEN, date);
+		 digits + 6, has_time ? digits + 8 : "00", has_time ? digits + 10 : "00",
+		 has_seconds ? digits + 12 : "00");
+	if (java_time_parse(date, &ms, NULL) < 0)
+		return false;
+	say_warn("%s is read as milliseconds after 1970; if this is a date, write %.*s", digits,
+		 has_time ? (int)sizeof(date) : (int)DATE_LEN, date);
+	return true;
+}
+
+bool time_warn_of_unit(int64_t ms)
+{
+	return warn_of_seconds(ms) || warn_of_date(ms);
 }
 
 int time_parse(const char *text, int64_t now_ms, int64_t *ms, struct err *err)
@@ -239,8 +250,7 @@ int time_parse(const char *text, int64_t now_ms, int64_t *ms, struct err *err)
 	int64_t back;
 
 	if (take_milliseconds(text, ms)) {
-		warn_of_seconds(*ms);
-		warn_of_date(text);
+		time_warn_of_unit(*ms);
 		return 0;
 	}
 	if (strcasecmp(text, "now") == 0) {

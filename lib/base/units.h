@@ -23,6 +23,8 @@ MUST_USE int java_duration_parse(const char *text, int64_t *ms, struct err *err)
  * -2h, or "2026-08-01" with an optional time after a T or a space. `now_ms` is the current time.
  * Warns if the number looks like seconds. 0 or E_INVALID. */
 MUST_USE int time_parse(const char *text, int64_t now_ms, int64_t *ms, struct err *err);
+/* The same warnings for a number that was parsed elsewhere. Returns whether one was logged. */
+bool time_warn_of_unit(int64_t ms);
 
 /* A duration: "90s", "1.5h", "7d" (ms, s, m, h, d, w), or as java_duration_parse() takes it. A bare
  * number is in milliseconds. E_INVALID. */

@@ -10,12 +10,26 @@ static struct str slice_str(struct slice s)
 
 /* The members that describe a key or a value. */
 struct part_names {
-	const char *text, *schema_id, *error, *truncated;
+	const char *text, *schema_id, *fingerprint, *is_json_null, *error, *truncated;
 };
 
-static const struct part_names key_names = {"key", "keySchemaId", "keyError", "keyTruncated"};
-static const struct part_names value_names = {"value", "valueSchemaId", "valueError",
-					      "valueTruncated"};
+static const struct part_names key_names = {
+	.text = "key",
+	.schema_id = "keySchemaId",
+	.fingerprint = "keySchemaFingerprint",
+	.is_json_null = "keyIsJsonNull",
+	.error = "keyError",
+	.truncated = "keyTruncated",
+};
+
+static const struct part_names value_names = {
+	.text = "value",
+	.schema_id = "valueSchemaId",
+	.fingerprint = "valueSchemaFingerprint",
+	.is_json_null = "valueIsJsonNull",
+	.error = "valueError",
+	.truncated = "valueTruncated",
+};
 
 /* The first `len` bytes, or fewer to end at a character. */
 static struct str text_prefix(struct str text, size_t len)
@@ -27,6 +41,20 @@ static struct str text_prefix(struct str text, size_t len)
 	return prefix;
 }
 
+/* Constant text, as in json_position(): the digits need no escaping. */
+static void json_fingerprint(struct json_out *j, const struct part_names *names, struct str digits)
+{
+	if (j->is_pretty) {
+		json_out_str(j, names->fingerprint, digits);
+		return;
+	}
+	print_str(STR_LIT(",\""));
+	print_str(str_of(names->fingerprint));
+	print_str(STR_LIT("\":\""));
+	print_str(digits);
+	print_byte('"');
+}
+
 static void json_part(struct json_out *j, const struct part_names *names,
 		      const struct serde_text *part, size_t bytes_max)
 {
@@ -35,6 +63,10 @@ static void json_part(struct json_out *j, const struct part_names *names,
 		json_out_int(j, names->truncated, (int64_t)part->text.len);
 	} else if (part->is_json && !str_is_null(part->text)) {
 		json_out_raw(j, names->text, part->text);
+		if (!part->is_stored && str_eq(part->text, STR_LIT("null")))
+			json_out_bool(j, names->is_json_null, true);
+		if (part->fingerprint.len > 0)
+			json_fingerprint(j, names, part->fingerprint);
 	} else {
 		json_out_bytes(j, names->text, part->text);
 	}
@@ -46,7 +78,7 @@ static void json_part(struct json_out *j, const struct part_names *names,
 
 static struct serde_text stored_text(struct slice bytes)
 {
-	return (struct serde_text){.text = slice_str(bytes), .schema_id = -1};
+	return (struct serde_text){.text = slice_str(bytes), .schema_id = -1, .is_stored = true};
 }
 
 static void json_header(struct json_out *j, const struct record_header *header, size_t bytes_max)
@@ -69,6 +101,10 @@ static void json_headers(struct json_out *j, const struct record *r, size_t byte
 	struct record_header header;
 	const uint8_t *pos = NULL;
 
+	if (r->header_count == 0 && !j->is_pretty) {
+		print_str(STR_LIT(",\"headers\":[]"));
+		return;
+	}
 	json_out_open(j, "headers", '[');
 	while (record_header_next(r, &pos, &header))
 		json_header(j, &header, bytes_max);

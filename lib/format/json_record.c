@@ -1,6 +1,7 @@
 #include "format/json_record.h"
 
 #include "base/clock.h"
+#include "base/java_string.h"
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/units.h"
@@ -86,20 +87,6 @@ static int json_bytes(struct json_reader *r, const char *name, const struct json
 	}
 	return err_set(err, E_MALFORMED, "\"%sEncoding\" must be base64, hex or utf-8, not '%.*s'",
 		       name, STR(encoding));
-}
-
-/* A key or value of the record; its JSON text where a schema makes bytes of it. */
-static int json_part(struct json_reader *r, const char *name, const struct json_value *v,
-		     struct str encoding, bool as_json, struct slice *out, struct err *err)
-{
-	if (!as_json || !str_is_null(encoding) || v->type == JSON_NULL)
-		return json_bytes(r, name, v, encoding, out, err);
-	*out = (struct slice){.data = (const uint8_t *)v->raw.data, .len = v->raw.len};
-	if (v->type == JSON_STRING) {
-		out->data--;
-		out->len += 2;
-	}
-	return 0;
 }
 
 /* ---- Headers ------------------------------------------------------------------------------ */
@@ -217,16 +204,25 @@ static int json_headers(struct json_reader *r, const struct json_value *v, struc
 
 /* ---- The record --------------------------------------------------------------------------- */
 
+/* The members that describe a key or a value. */
+enum part_field {
+	PART_DATA,
+	PART_ENCODING,
+	PART_SCHEMA_ID,
+	PART_FINGERPRINT,
+	PART_IS_JSON_NULL,
+	PART_ERROR,
+	PART_FIELD_COUNT,
+};
+
 enum field {
-	FIELD_KEY,
-	FIELD_VALUE,
 	FIELD_HEADERS,
 	FIELD_PARTITION,
 	FIELD_TIMESTAMP,
 	FIELD_TOPIC,
-	FIELD_KEY_ENCODING,
-	FIELD_VALUE_ENCODING,
-	FIELD_COUNT,
+	FIELD_KEY,
+	FIELD_VALUE = FIELD_KEY + PART_FIELD_COUNT,
+	FIELD_COUNT = FIELD_VALUE + PART_FIELD_COUNT,
 	FIELD_PASSED, /* of a stored record */
 };
 
@@ -242,21 +238,25 @@ static const struct {
 	{"headers", FIELD_HEADERS},
 	{"key", FIELD_KEY},
 	{"value", FIELD_VALUE},
-	{"keyEncoding", FIELD_KEY_ENCODING},
-	{"valueEncoding", FIELD_VALUE_ENCODING},
+	{"keyEncoding", FIELD_KEY + PART_ENCODING},
+	{"valueEncoding", FIELD_VALUE + PART_ENCODING},
 	{"leaderEpoch", FIELD_PASSED},
 	{"deliveryCount", FIELD_PASSED},
-	{"keySchemaId", FIELD_PASSED},
-	{"valueSchemaId", FIELD_PASSED},
-	{"keyError", FIELD_PASSED},
-	{"valueError", FIELD_PASSED},
+	{"keySchemaId", FIELD_KEY + PART_SCHEMA_ID},
+	{"keySchemaFingerprint", FIELD_KEY + PART_FINGERPRINT},
+	{"valueSchemaId", FIELD_VALUE + PART_SCHEMA_ID},
+	{"valueSchemaFingerprint", FIELD_VALUE + PART_FINGERPRINT},
+	{"keyError", FIELD_KEY + PART_ERROR},
+	{"keyIsJsonNull", FIELD_KEY + PART_IS_JSON_NULL},
+	{"valueError", FIELD_VALUE + PART_ERROR},
+	{"valueIsJsonNull", FIELD_VALUE + PART_IS_JSON_NULL},
 	{"payload", FIELD_VALUE},
 	{"ts", FIELD_TIMESTAMP},
 	{"tstype", FIELD_PASSED},
 	{"broker", FIELD_PASSED},
 	{"schemaId", FIELD_PASSED},
-	{"key_schema_id", FIELD_PASSED},
-	{"value_schema_id", FIELD_PASSED},
+	{"key_schema_id", FIELD_KEY + PART_SCHEMA_ID},
+	{"value_schema_id", FIELD_VALUE + PART_SCHEMA_ID},
 };
 
 static int field_find(struct str name, enum field *out, struct err *err)
@@ -265,7 +265,8 @@ static int field_find(struct str name, enum field *out, struct err *err)
 	struct near near;
 
 	for (unsigned i = 0; i < ARRAY_LEN(field_names); i++) {
-		if (str_is(name, field_names[i].name)) {
+		if (name.len > 0 && name.data[0] == field_names[i].name[0] &&
+		    str_is(name, field_names[i].name)) {
 			*out = field_names[i].field;
 			return 0;
 		}
@@ -291,9 +292,14 @@ static int json_timestamp(struct json_reader *r, const struct json_value *v, int
 	struct str text;
 	int rc = 0;
 
-	/* Any number that a record can have; -1 is Kafka's "no timestamp". */
-	if (v->type == JSON_NULL || json_int(v, out))
+	if (v->type == JSON_NULL)
 		return 0;
+	/* Any number that a record can have; -1 is Kafka's "no timestamp". */
+	if (json_int(v, out) || (java_parse_long(v->raw, out) && *out >= 0)) {
+		if (!r->has_warned_of_time)
+			r->has_warned_of_time = time_warn_of_unit(*out);
+		return 0;
+	}
 	if (v->type == JSON_STRING)
 		rc = json_text(r, v, &text, err);
 	if (v->type != JSON_STRING || rc < 0 ||
@@ -318,6 +324,37 @@ static int json_partition(const struct json_value *v, int32_t *out, struct err *
 			       "\"partition\" must be a non-negative integer, not %.*s",
 			       STR(v->raw));
 	*out = (int32_t)number;
+	return 0;
+}
+
+/* The record's key or value. *is_bytes: it is given as it was stored, so no serializer applies. */
+static int json_part(struct json_reader *r, enum serde_part part,
+		     const struct json_value f[PART_FIELD_COUNT], struct slice *out, bool *is_bytes,
+		     struct err *err)
+{
+	const struct json_value *v = &f[PART_DATA];
+	struct str encoding = json_encoding(&f[PART_ENCODING]);
+	struct serde_origin *origin = &r->origins[part];
+	enum json_reading reading = r->readings[part];
+	int64_t id;
+
+	*origin = (struct serde_origin){0};
+	if (v->type == JSON_NULL && f[PART_IS_JSON_NULL].type != JSON_TRUE)
+		return 0;
+	if (json_int(&f[PART_SCHEMA_ID], &id) && id > 0 && id <= INT32_MAX)
+		origin->schema_id = (int32_t)id;
+	if (f[PART_FINGERPRINT].type == JSON_STRING)
+		origin->fingerprint = f[PART_FINGERPRINT].raw;
+	*is_bytes = !str_is_null(encoding) ||
+		    (f[PART_ERROR].type == JSON_STRING && v->type == JSON_STRING) ||
+		    (reading == JSON_READ_AUTO && !serde_origin_is_set(origin));
+	if (v->type != JSON_NULL && (*is_bytes || reading == JSON_READ_TEXT))
+		return json_bytes(r, part == SERDE_KEY ? "key" : "value", v, encoding, out, err);
+	*out = (struct slice){.data = (const uint8_t *)v->raw.data, .len = v->raw.len};
+	if (v->type == JSON_STRING) {
+		out->data--;
+		out->len += 2;
+	}
 	return 0;
 }
 
@@ -352,7 +389,6 @@ int json_reader_parse(struct json_reader *r, struct str line, struct line_record
 {
 	struct json_scan s = json_scan_of(line);
 	struct json_value f[FIELD_COUNT];
-	struct str encoding;
 	unsigned given = 0;
 	int rc;
 
@@ -360,6 +396,9 @@ int json_reader_parse(struct json_reader *r, struct str line, struct line_record
 		arena_reset(&r->scratch);
 	*out = (struct line_record){.partition = -1, .timestamp = -1};
 	rc = json_fields(&s, f, &given, err);
+	if (rc < 0 && str_is(line, "{"))
+		rc = err_set(err, E_MALFORMED,
+			     "invalid JSON: each record must be on one line, as jq -c prints it");
 	if (rc == 0 && !(given & 1u << FIELD_VALUE))
 		rc = err_set(err, E_MALFORMED,
 			     "no \"value\" (write \"value\":null for a tombstone)");
@@ -371,14 +410,10 @@ int json_reader_parse(struct json_reader *r, struct str line, struct line_record
 		rc = json_timestamp(r, &f[FIELD_TIMESTAMP], &out->timestamp, err);
 	if (rc == 0)
 		rc = json_headers(r, &f[FIELD_HEADERS], out, err);
-	encoding = json_encoding(&f[FIELD_KEY_ENCODING]);
-	out->key_is_bytes = !str_is_null(encoding);
 	if (rc == 0)
-		rc = json_part(r, "key", &f[FIELD_KEY], encoding, r->key_as_json, &out->key, err);
-	encoding = json_encoding(&f[FIELD_VALUE_ENCODING]);
-	out->value_is_bytes = !str_is_null(encoding);
+		rc = json_part(r, SERDE_KEY, &f[FIELD_KEY], &out->key, &out->key_is_bytes, err);
 	if (rc == 0)
-		rc = json_part(r, "value", &f[FIELD_VALUE], encoding, r->value_as_json, &out->value,
+		rc = json_part(r, SERDE_VALUE, &f[FIELD_VALUE], &out->value, &out->value_is_bytes,
 			       err);
 	return rc;
 }

@@ -14,15 +14,24 @@
 
 #include "base/arena.h"
 #include "format/record_reader.h"
+#include "schema/serde.h"
+
+/* What a key or value is read as. */
+enum json_reading {
+	JSON_READ_TEXT,
+	JSON_READ_JSON, /* for a serializer: its JSON text as it is, a string with its quotes */
+	JSON_READ_AUTO, /* JSON if the line names its schema, else text */
+};
 
 struct json_reader {
 	struct arena scratch; /* of the record at hand */
 	struct out text;
 	struct record_header *headers;
 	size_t header_cap;
-	/* Keys or values are turned into bytes by a schema: their JSON text is kept as it is, a
-	 * string with its quotes. */
-	bool key_as_json, value_as_json;
+	bool has_warned_of_time;
+	/* By enum serde_part */
+	enum json_reading readings[2];
+	struct serde_origin origins[2]; /* of the record at hand */
 };
 
 void json_reader_init(struct json_reader *r);

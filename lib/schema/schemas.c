@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "schema/json_schema.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -12,6 +13,9 @@
 #define FRAME_GUID 1 /* followed by 16 bytes */
 #define ID_SIZE 4
 #define GUID_SIZE 16
+#define FINGERPRINT_LEN 16
+#define FNV64_OFFSET_BASIS UINT64_C(0xcbf29ce484222325)
+#define FNV64_PRIME UINT64_C(0x100000001b3)
 
 /* A cached lookup: a schema, or the error that the lookup failed with. */
 struct answer {
@@ -26,6 +30,7 @@ struct answer {
 	struct protobuf_schema *protobuf;
 	struct json_schema *json_schema;
 	const char *found_subject;
+	char fingerprint[FINGERPRINT_LEN + 1]; /* empty until it is needed */
 };
 
 struct schemas {
@@ -506,13 +511,14 @@ int schemas_version_of(struct schemas *r, const struct schema *schema)
 
 /* ---- Parsing with references -------------------------------------------------------------- */
 
-/* The state of resolving references. Exactly one of the three schemas is being built. */
+/* The state of resolving references. It builds one of the three schemas, or else the hash. */
 struct referring {
 	struct schemas *schemas;
 	struct avro_schema *avro;
 	struct protobuf_schema *protobuf;
 	struct json_schema *json_schema;
-	json_t *seen; /* object: the names of the references so far */
+	uint64_t hash; /* FNV-1a */
+	json_t *seen;  /* object: the names of the references so far */
 };
 
 /* `name`: of the reference; NULL for the schema itself. */
@@ -523,7 +529,11 @@ static int refer_add(struct referring *w, const char *name, const struct schema 
 		return avro_schema_add(w->avro, str_of(schema->text), err);
 	if (w->json_schema)
 		return json_schema_add(w->json_schema, name, schema->text, err);
-	return protobuf_schema_add(w->protobuf, name, schema->text, err);
+	if (w->protobuf)
+		return protobuf_schema_add(w->protobuf, name, schema->text, err);
+	for (const char *c = schema->text; *c; c++)
+		w->hash = (w->hash ^ (uint8_t)*c) * FNV64_PRIME;
+	return 0;
 }
 
 static int refer_all(struct referring *w, const struct schema *schema, struct err *err);
@@ -677,4 +687,83 @@ const char *schemas_subject_of(struct schemas *r, const struct schema *schema)
 		}
 	}
 	return a->found_subject && *a->found_subject ? a->found_subject : NULL;
+}
+
+/* ---- Fingerprints ------------------------------------------------------------------------- */
+
+int schemas_fingerprint(struct schemas *r, const struct schema *schema, struct str *out,
+			struct err *err)
+{
+	struct answer *a = CONTAINER_OF(schema, struct answer, schema);
+
+	if (!a->fingerprint[0]) {
+		struct referring w = {.schemas = r, .hash = FNV64_OFFSET_BASIS};
+		/* A reader of JSON needs no references, and may not be authorized to fetch them. */
+		int rc = schema->kind == SCHEMA_JSON ? refer_add(&w, NULL, schema, err)
+						     : refer(&w, schema, err);
+
+		if (rc < 0)
+			return rc;
+		snprintf(a->fingerprint, sizeof(a->fingerprint), "%016" PRIx64, w.hash);
+	}
+	*out = (struct str){a->fingerprint, FINGERPRINT_LEN};
+	return 0;
+}
+
+/* Sets *out if the candidate has the fingerprint. */
+static int fingerprint_match(struct schemas *r, struct str fingerprint,
+			     const struct schema *candidate, const struct schema **out,
+			     struct err *err)
+{
+	struct str actual;
+	int rc = schemas_fingerprint(r, candidate, &actual, err);
+
+	if (rc == 0 && str_eq(actual, fingerprint))
+		*out = candidate;
+	return rc;
+}
+
+static int fingerprint_search(struct schemas *r, struct str fingerprint, const char *subject,
+			      const struct schema **out, struct err *err)
+{
+	json_t *versions;
+	struct out path;
+	int rc;
+
+	out_init(&path, SIZE_MAX / 2);
+	out_text(&path, "/subjects/");
+	http_escape(&path, subject);
+	out_text(&path, "/versions");
+	out_byte(&path, '\0');
+	rc = http_session_call(r->http, "GET", (const char *)path.data, NULL, &versions, err);
+	out_fini(&path);
+	if (rc < 0)
+		return rc;
+	for (size_t i = json_array_size(versions); rc == 0 && !*out && i > 0; i--) {
+		const struct schema *candidate;
+		char version[24];
+
+		snprintf(version, sizeof(version), "%lld",
+			 (long long)json_integer_value(json_array_get(versions, i - 1)));
+		rc = schemas_by_subject(r, subject, version, &candidate, err);
+		if (rc == 0)
+			rc = fingerprint_match(r, fingerprint, candidate, out, err);
+	}
+	json_decref(versions);
+	return rc;
+}
+
+int schemas_by_fingerprint(struct schemas *r, struct str fingerprint, int32_t id,
+			   const char *subject, const struct schema **out, struct err *err)
+{
+	const struct schema *candidate;
+	struct err why = {0};
+	int rc = id > 0 ? schemas_by_id(r, id, subject, &candidate, &why) : E_NOT_FOUND;
+
+	*out = NULL;
+	if (rc == 0)
+		rc = fingerprint_match(r, fingerprint, candidate, out, &why);
+	if (!*out && (rc == 0 || answer_lasts(rc)))
+		rc = fingerprint_search(r, fingerprint, subject, out, &why);
+	return rc == 0 || answer_lasts(rc) ? 0 : err_set(err, rc, "%s", why.text);
 }

@@ -94,6 +94,16 @@ MUST_USE int schemas_protobuf(struct schemas *r, const struct schema *schema,
 			      const struct protobuf_schema **out, struct err *err);
 MUST_USE int schemas_json(struct schemas *r, const struct schema *schema,
 			  const struct json_schema **out, struct err *err);
+/* 16 hexadecimal digits that identify a schema in any registry, unlike its id: a hash of its text
+ * and, for Avro and Protobuf, the texts of its references. Exported records contain it, so it must
+ * never change. */
+MUST_USE int schemas_fingerprint(struct schemas *r, const struct schema *schema, struct str *out,
+				 struct err *err);
+/* The schema of `id` (0: none) if it has this fingerprint, else the subject's newest version that
+ * has. *out is NULL if there is none, or if the registry denies access. */
+MUST_USE int schemas_by_fingerprint(struct schemas *r, struct str fingerprint, int32_t id,
+				    const char *subject, const struct schema **out,
+				    struct err *err);
 /* A subject that has the schema, for display; NULL if the registry reports none. */
 const char *schemas_subject_of(struct schemas *r, const struct schema *schema);
 

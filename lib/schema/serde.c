@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/say.h"
+#include "json/scan.h"
 #include "json/tree.h"
 #include "json/write.h"
 #include "schema/config.h"
@@ -34,6 +35,12 @@ struct last_frame {
 	char name[SCHEMA_FRAME_NAME_MAX];
 };
 
+/* The result of looking up a fingerprint for a topic. */
+struct found_origin {
+	struct map_node node;
+	const struct schema *schema; /* NULL: none */
+};
+
 /* The format and state of either the keys or the values. */
 struct part {
 	const char *word; /* "key", "value" */
@@ -59,7 +66,8 @@ struct part {
 	char *topic, *current_message; /* the cache key of `current` */
 	const struct schema *current;
 	struct map reported_rules; /* of struct map_node, by name */
-	bool has_reported_error;
+	struct map origins;        /* of struct found_origin, by "TOPIC FINGERPRINT" */
+	bool has_reported_error, has_reported_origin;
 	struct last_frame last_frame;
 	/* of the last call */
 	const struct str *fields; /* NULL: all */
@@ -74,7 +82,7 @@ struct serde {
 	enum schema_use schema_use;
 	enum protobuf_style mapping; /* the variant of PROTOBUF_MAPPING that is shown */
 	enum avro_decimals decimals;
-	bool is_plain, is_readable, raw_on_error, validates;
+	bool is_plain, is_readable, raw_on_error, validates, is_confluent;
 	struct schemas *schemas; /* NULL: no format needs them, or auto has no registry */
 };
 
@@ -415,6 +423,7 @@ int serde_new(struct serde **out, const struct registry_args *args, const struct
 	s->is_readable = args->is_readable;
 	s->raw_on_error = args->raw_on_error;
 	s->validates = args->validates;
+	s->is_confluent = args->is_confluent;
 	if (s->is_readable)
 		s->mapping = PROTOBUF_READABLE;
 	if (s->is_plain || s->is_readable)
@@ -448,6 +457,7 @@ void serde_free(struct serde *s)
 		protobuf_schema_free(s->parts[i].protobuf);
 		json_decref(s->parts[i].references);
 		map_fini(&s->parts[i].reported_rules);
+		map_fini(&s->parts[i].origins);
 	}
 	schemas_free(s->schemas);
 	arena_fini(&s->arena);
@@ -677,6 +687,41 @@ static int part_schema_for(struct serde *s, struct part *p, struct str topic, st
 	return rc;
 }
 
+/* *out is NULL if the origin identifies no schema of this registry and of the part's format. */
+static int part_schema_from(struct serde *s, struct part *p, struct str topic,
+			    const struct serde_origin *origin, const struct schema **out,
+			    struct err *err)
+{
+	struct out *key = &p->text;
+	struct found_origin *found;
+	struct map_node *node;
+	int rc;
+
+	*out = NULL;
+	if (origin->fingerprint.len == 0)
+		return 0;
+	out_reset(key);
+	out_bytes(key, topic.data, topic.len);
+	out_byte(key, ' ');
+	out_bytes(key, origin->fingerprint.data, origin->fingerprint.len);
+	node = map_get(&p->origins, key->data, key->len);
+	if (node) {
+		*out = CONTAINER_OF(node, struct found_origin, node)->schema;
+		return 0;
+	}
+	rc = schemas_by_fingerprint(s->schemas, origin->fingerprint, origin->schema_id,
+				    arena_printf(&s->arena, "%.*s-%s", STR(topic), p->word), out,
+				    err);
+	if (rc < 0)
+		return rc;
+	if (*out && part_check_kind(p, *out, NULL) < 0)
+		*out = NULL;
+	found = arena_zalloc(&s->arena, sizeof(*found));
+	found->schema = *out;
+	map_put(&p->origins, &found->node, arena_memdup(&s->arena, key->data, key->len), key->len);
+	return 0;
+}
+
 /* The root of the registry's schema. */
 static int part_root(struct serde *s, struct part *p, struct str topic, struct serde_root *out,
 		     struct err *err)
@@ -726,17 +771,14 @@ int serde_root(struct serde *s, enum serde_part part, struct str topic, struct s
 
 /* ---- Encoding ----------------------------------------------------------------------------- */
 
-static int framed_encode(struct serde *s, struct part *p, struct str topic, struct str text,
-			 struct err *err)
+static int framed_write(struct serde *s, struct part *p, const struct schema *schema,
+			struct str text, struct err *err)
 {
-	const struct schema *schema;
 	const struct avro_schema *avro = NULL;
 	const struct protobuf_schema *protobuf = NULL;
 	const struct json_schema *json_schema = NULL;
-	int rc = part_schema_for(s, p, topic, text, &schema, err);
+	int rc = 0;
 
-	if (rc < 0)
-		return rc;
 	if (schema->kind == SCHEMA_AVRO)
 		rc = schemas_avro(s->schemas, schema, &avro, err);
 	else if (schema->kind == SCHEMA_PROTOBUF)
@@ -758,8 +800,72 @@ static int framed_encode(struct serde *s, struct part *p, struct str topic, stru
 	return rc;
 }
 
+static int framed_encode(struct serde *s, struct part *p, struct str topic, struct str text,
+			 struct err *err)
+{
+	const struct schema *schema;
+	int rc = part_schema_for(s, p, topic, text, &schema, err);
+
+	return rc < 0 ? rc : framed_write(s, p, schema, text, err);
+}
+
+static int framed_encode_from(struct serde *s, struct part *p, struct str topic,
+			      const struct serde_origin *origin, struct str text, struct err *err)
+{
+	const char *reason = "has a schema id without a fingerprint";
+	const struct schema *schema;
+	int rc;
+
+	if (!s->schemas)
+		return err_set(err, E_USAGE, "has a schema, but no registry is configured");
+	if (p->schema_id || p->schema_text || p->subject || p->message)
+		return framed_encode(s, p, topic, text, err);
+	rc = part_schema_from(s, p, topic, origin, &schema, err);
+	if (rc < 0)
+		return rc;
+	if (schema) {
+		rc = framed_write(s, p, schema, text, err);
+		if (rc != E_MALFORMED)
+			return rc;
+		/* It may have been edited for the latest schema. If not, the first error stands. */
+		out_reset(&p->bytes);
+		if (framed_encode(s, p, topic, text, &p->error) < 0)
+			return rc;
+		reason = "does not fit the schema that it was read with";
+	} else {
+		rc = framed_encode(s, p, topic, text, err);
+		if (rc < 0)
+			return rc;
+		if (origin->fingerprint.len > 0)
+			reason = "was read with a schema that was not found in the registry";
+	}
+	if (!p->has_reported_origin)
+		say_warn("a %s %s: it is written with the subject's latest schema, id %d "
+			 "(--%s-schema-id selects one)",
+			 p->word, reason, p->current->id, p->word);
+	p->has_reported_origin = true;
+	return 0;
+}
+
+/* Of valid JSON, only null begins with an n. */
+static bool text_is_null(struct str json)
+{
+	size_t pos = 0;
+
+	while (pos < json.len && json_is_space(json.data[pos]))
+		pos++;
+	return pos < json.len && json.data[pos] == 'n';
+}
+
 int serde_encode(struct serde *s, enum serde_part part, struct str topic, struct str text,
 		 struct slice *out, struct err *err)
+{
+	return serde_encode_from(s, part, topic, &(struct serde_origin){0}, text, out, err);
+}
+
+int serde_encode_from(struct serde *s, enum serde_part part, struct str topic,
+		      const struct serde_origin *origin, struct str text, struct slice *out,
+		      struct err *err)
 {
 	struct part *p = &s->parts[part];
 	int rc;
@@ -768,7 +874,11 @@ int serde_encode(struct serde *s, enum serde_part part, struct str topic, struct
 	if (str_is_null(text))
 		return 0;
 	out_reset(&p->bytes);
-	if (p->is_framed)
+	if (p->is_framed && serde_origin_is_set(origin))
+		rc = framed_encode_from(s, p, topic, origin, text, err);
+	else if (p->is_auto)
+		rc = plain_write(PLAIN_STRING, text, &p->bytes, err);
+	else if (p->is_framed)
 		rc = framed_encode(s, p, topic, text, err);
 	else if (p->local)
 		rc = local_schema_encode(p->local, text, &p->bytes, err);
@@ -778,6 +888,9 @@ int serde_encode(struct serde *s, enum serde_part part, struct str topic, struct
 		rc = err_set(err, E_TOO_LARGE, "is too large");
 	if (rc < 0)
 		return err_add(err, rc, "%s", p->word);
+	/* Source: AbstractKafkaAvroSerializer.serializeImpl() gives no bytes for a null datum. */
+	if (s->is_confluent && p->kind == SCHEMA_AVRO && text_is_null(text))
+		return 0;
 	out->data = p->bytes.data ? p->bytes.data : (const uint8_t *)"";
 	out->len = p->bytes.len;
 	return 0;
@@ -929,6 +1042,8 @@ static int framed_decode(struct serde *s, struct part *p, struct str topic,
 		out->shape = schema->kind == SCHEMA_JSON ? NULL : &p->shape;
 		rc = payload_decode(s, p, schema, &place, header.data ? &bytes : &place, err);
 	}
+	if (rc == 0)
+		rc = schemas_fingerprint(s->schemas, schema, &out->fingerprint, err);
 	if (rc == E_MALFORMED && !name[0] && !header.data && p->kind == SCHEMA_PROTOBUF && err) {
 		const struct err cause = *err;
 

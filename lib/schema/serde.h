@@ -86,8 +86,8 @@ struct registry_args {
 	bool is_readable;  /* AVRO_STYLE_READABLE and PROTOBUF_READABLE */
 	bool raw_on_error; /* undecodable data is returned as stored */
 	/* Confluent's console tools */
-	bool is_confluent;                         /* Protobuf is shown without "@type" */
-	bool keeps_field_names;                    /* and with the names of the .proto file */
+	bool is_confluent;                         /* no Protobuf "@type"; Avro's null is null */
+	bool keeps_field_names;                    /* of the .proto file */
 	const char *default_url;                   /* if no registry is named anywhere */
 	const char *key_strategy, *value_strategy; /* unless `strategy` is set */
 	enum schema_use schema_use;
@@ -113,6 +113,8 @@ struct serde_text {
 	bool is_stored;    /* it was not decoded: the text is the record's bytes */
 	const char *error; /* is_stored: why; NULL if the bytes do not refer to a schema */
 	bool is_partial;   /* serde_decode_fields() may have omitted members */
+	/* Of a registry's schema (schemas_fingerprint()); else null. */
+	struct str fingerprint;
 	/* Of an Avro or Protobuf schema, which lives as long as the serde; else NULL. */
 	const struct decoded_shape *shape;
 };
@@ -145,6 +147,24 @@ bool serde_is_encoded(const struct serde *s, enum serde_part part, const struct 
  * E_TIMEOUT, E_INVALID). The message begins with "key: " or "value: ". */
 MUST_USE int serde_encode(struct serde *s, enum serde_part part, struct str topic, struct str text,
 			  struct slice *out, struct err *err);
+
+/* The schema that a text was decoded with, possibly in another registry. */
+struct serde_origin {
+	int32_t schema_id;      /* 0: not known */
+	struct str fingerprint; /* empty: not known */
+};
+
+static inline bool serde_origin_is_set(const struct serde_origin *origin)
+{
+	return origin->schema_id > 0 || origin->fingerprint.len > 0;
+}
+
+/* serde_encode() with the schema of `origin`, unless the arguments select one. If the registry has
+ * no schema with that fingerprint, or the text does not fit it, the subject's latest is used, and a
+ * warning is logged once. */
+MUST_USE int serde_encode_from(struct serde *s, enum serde_part part, struct str topic,
+			       const struct serde_origin *origin, struct str text,
+			       struct slice *out, struct err *err);
 
 /* The root of a schema. At most one member is set. */
 struct serde_root {

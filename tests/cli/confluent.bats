@@ -54,6 +54,12 @@ schema_id() { "$KAVKA_BIN" registry show --registry "$REGISTRY" "$1" --json | jq
 	out "\"a\"@$(schema_id "$T-key")|{\"age\":{\"int\":7}}@$(schema_id "$T-User")"$'\n-@-|-@null'
 }
 
+@test "confluent: Avro's null is a tombstone if the schema allows null" {
+	produce avro 'value.schema=["null","string"]' <<<$'null\n null \n{"string":"null"}'
+	[ "$(got "$T" -f '%S ')" = "-1 -1 11 " ]
+	T=$T-int run -1 produce avro 'value.schema="int"' <<<null
+}
+
 @test "confluent: a quoted decimal is stored as bytes, with one warning" {
 	local schema='value.schema={"type":"bytes","logicalType":"decimal","precision":20,"scale":2}'
 

@@ -389,14 +389,16 @@ is_empty_group()
 }
 
 @test "data: every Avro and Protobuf type has the same bytes after export and import" {
+	local time_ms=${EPOCHSECONDS}000
+
 	for format in avro protobuf; do
 		fresh_name
 		"$BATS_TEST_DIRNAME/csv-records" "$format" schema >records
-		produce --value-format "$format" --value-schema schema --timestamp 2026-01-01 <records
+		produce --value-format "$format" --value-schema schema --timestamp "$time_ms" <records
 		consume --output hex >original
 		[ "$(wc -l <original)" -eq "$(wc -l <records)" ]
 		consume --value-format "$format" --output csv >export.csv
-		run -0 produce --value-format "$format" --input csv --timestamp 2026-01-01 <export.csv
+		run -0 produce --value-format "$format" --input csv --timestamp "$time_ms" <export.csv
 		out ''
 		consume --output hex | cmp - <(cat original original)
 		consume --value-format auto --readable --json -c "$(wc -l <records)" >export.json

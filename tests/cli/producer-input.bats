@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # kavka producer: input that is no record neither ends the run early nor keeps it from ending.
 
+# shellcheck disable=SC2154  # support_dir is set by env.sh
 load common
 
 setup_file()
@@ -18,6 +19,13 @@ setup()
 	improvement
 	fresh_name
 }
+
+teardown()
+{
+	[ ! -d "$BATS_TEST_TMPDIR/broker" ] || "$support_dir/broker" stop "$BATS_TEST_TMPDIR/broker"
+}
+
+produce() { timeout 60 "$KAVKA_BIN" producer -b "$BROKER" "$T" "$@"; }
 
 @test "producer: blank lines are passed over in JSON and with a format" {
 	printf '\xef\xbb\xbf{"value":"a"}\r\n\r\n \n{"value":"b"}\n\n' |
@@ -135,4 +143,62 @@ setup()
 	run -1 kafka-console-producer --bootstrap-server "$BROKER" --topic "$T" \
 		--reader-property parse.key=true --reader-property key.separator=: <lines
 	[ "$(got "$T" -e -f '%k ')" = $'a b \xef\xbb\xbfa ' ]
+}
+
+@test "producer: expired timestamps cause one warning, in every form of input" {
+	local warning="kavka producer: $T has retention.ms=3600000 and gets records that are older: it may delete them at once"
+
+	"$KAVKA_BIN" topics create -b "$BROKER" "$T" --config retention.ms=3600000 --wait
+	run -0 produce --input json < <(printf '{"value":1,"timestamp":"%s"}\n' now -2h -3h)
+	out "$warning"
+	run -0 produce --input hex --transactional-id "$T" <<<$'-\t00\t\t1500000000000'
+	out "$warning"
+	run -0 produce --input csv --timestamp 2020-01-01 <<<$'a,b\n1,2'
+	out "$warning"
+	run -0 produce --value 1 --timestamp now
+	out ""
+}
+
+@test "producer: timestamps that the topic overwrites cause one warning" {
+	"$KAVKA_BIN" topics create -b "$BROKER" "$T" --config message.timestamp.type=LogAppendTime --wait
+	run -0 produce --generate x --count 2 --timestamp 2020-01-01
+	out_has "overwrite the timestamps"
+	[ "${#lines[@]}" = 1 ]
+	run -0 produce --value 1
+	out ""
+}
+
+@test "producer: timestamps that are not milliseconds cause one warning" {
+	local row
+
+	for row in 'json {"value":1,"ts":1787500000}' 'json {"value":1,"ts":"1787500000"}' \
+		$'base64 -\t-\t\t1787500000'; do
+		run -0 produce --dry-run --input "${row% *}" <<<"${row#* }"$'\n'"${row#* }"
+		[ "$(grep -c 'write 1787500000000' <<<"$output")" = 1 ]
+	done
+	for row in 2026-12-29 2026-12-29T10:30 2026-12-29T10:30:15; do
+		run -0 produce --dry-run --input json <<<"{\"value\":1,\"ts\":${row//[-T:]/}}"
+		out_has "write $row"
+	done
+}
+
+@test "producer: --partitioner sends tombstones where other clients have put the keys" {
+	local pair
+
+	"$KAVKA_BIN" topics create -b "$BROKER" "$T" --partitions 7 --wait
+	for pair in java:murmur2_random librdkafka:consistent_random sarama:fnv1a_random; do
+		seq -f "${pair%:*}%g:v" 10 | put "$T" -K : -X "partitioner=${pair#*:}"
+		seq -f "${pair%:*}%g" 10 | produce --tombstone --partitioner "${pair%:*}"
+	done
+	[ "$(got "$T" -f '%p %k\n' | sort | uniq -d | wc -l)" = 30 ]
+	run -2 produce --partitioner crc --value 1
+}
+
+@test "producer: the default transaction timeout yields to the broker's limit" {
+	BROKER=$("$support_dir/broker" start "$BATS_TEST_TMPDIR/broker" transaction.max.timeout.ms=150000)
+	run -0 produce --transactional-id "$T" --transaction-records 1 --value a --value b
+	[ "$(grep -c transaction.timeout.ms=120000 <<<"$output")" = 1 ]
+	[ "$(got "$T" -X isolation.level=read_uncommitted | sort | xargs)" = "a b" ]
+	run ! produce --transactional-id "$T" --command-property transaction.timeout.ms=150001 --value c
+	out_has "larger than the broker allows"
 }

@@ -154,7 +154,7 @@ static void test_json_for_schemas(void **state)
 {
 	(void)state;
 	json_reader_init(&json);
-	json.value_as_json = true;
+	json.readings[SERDE_VALUE] = JSON_READ_JSON;
 	assert_string_equal(json_record("{\"key\":\"k\",\"value\":\"v\"}"), "k|\"v\"||-1|-1|");
 	assert_string_equal(json_record("{\"value\":{\"a\": 1}}"), "~|{\"a\": 1}||-1|-1|");
 	assert_string_equal(json_record("{\"value\":null}"), "~|~||-1|-1|");

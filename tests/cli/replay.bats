@@ -1,0 +1,151 @@
+#!/usr/bin/env bats
+# What `consumer --json` prints, `producer --input json` writes again.
+
+# shellcheck disable=SC2154  # support_dir is set by env.sh
+load common
+
+setup_file()
+{
+	suite_start
+	KAVKA_REGISTRY_URL=$("$support_dir/schema-registry" start "$BATS_FILE_TMPDIR/registry" \
+		"$BROKER" --topic "schemas-$$")
+	export KAVKA_REGISTRY_URL
+}
+
+teardown_file()
+{
+	"$support_dir/schema-registry" stop "$BATS_FILE_TMPDIR/registry"
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+	cd "$BATS_TEST_TMPDIR" || return
+	"$KAVKA_BIN" topics create -b "$BROKER" "$T" --partitions 1 --wait
+	"$KAVKA_BIN" registry compatibility "$T-value" NONE
+	"$KAVKA_BIN" registry compatibility "$T-key" NONE
+}
+
+produce() { timeout 60 "$KAVKA_BIN" producer -b "$BROKER" "$T" "$@"; }
+
+# last COUNT [OPTION...]
+last() { timeout 60 "$KAVKA_BIN" consumer -b "$BROKER" "$T" --exit --quiet --tail "$@"; }
+
+# replays COUNT [OPTION...]: the last records are written again, byte for byte and without a warning.
+replays()
+{
+	last "$1" --output hex >stored
+	[ "$(wc -l <stored)" = "$1" ]
+	last "$@" --json --raw-on-error >exported
+	run -0 produce --input json "${@:2}" <exported
+	out ""
+	last "$1" --output hex | diff stored -
+}
+
+# One record each of two schemas with the same field. Sets $created and $cancelled to their ids, and
+# exports the first record to created.json.
+two_events()
+{
+	echo '{"type":"record","name":"Created","fields":[{"name":"id","type":"int"}]}' >created.avsc
+	sed 's/Created/Cancelled/; s/"int"/"long"/' created.avsc >cancelled.avsc
+	produce --key-schema created.avsc --value-schema created.avsc -k '{"id":1}' --value '{"id":7}'
+	last 1 --json --value-format avro >created.json
+	created=$(last_id)
+	produce --key-schema cancelled.avsc --value-schema cancelled.avsc -k '{"id":1}' --value '{"id":7}'
+	cancelled=$(last_id)
+}
+
+last_id() { last 1 --json --value-format auto | jq .valueSchemaId; }
+
+@test "replay: formats without a schema, and data that they cannot decode" {
+	local format
+
+	printf '%s\n' - '' 01 3132 6e756c6c 226122 7fc00000 80000000 7fefffffffffffff fff0000000000000 |
+		sed 's/.*/&\t&/' | produce --input hex
+	replays 10
+	for format in string json hex base64 short int long float double boolean uuid auto; do
+		replays 10 --key-format "$format" --value-format "$format"
+	done
+}
+
+@test "replay: each key and value keeps its schema" {
+	two_events
+	replays 2 --key-format avro --value-format avro
+	# Exported files depend on this value.
+	[ "$(jq -r .valueSchemaFingerprint created.json)" = 265168924e042eb9 ]
+}
+
+@test "replay: a topic with all types of schemas, nulls and plain text" {
+	local format
+
+	produce --value-format avro --value-schema '["null","string"]' --value null --value '"a"'
+	produce --value-format json-schema --value-schema '{}' --value null --value '"a"'
+	produce --value-format protobuf-json --value '{"@type":"B","b":"9007199254740993"}' \
+		--value-schema 'syntax = "proto3"; message A {} message B { int64 b = 1; }'
+	produce --value-format avro --value-schema '"int"' --value 1
+	produce --value text --value '"quoted"'
+	produce --tombstone --key k
+	for format in auto registry avro json-schema protobuf protobuf-json; do
+		replays 9 --value-format "$format"
+	done
+}
+
+@test "replay: a decimal whose bytes look like a number" {
+	produce --value-format avro --decimal-bytes --value '"12.50"' \
+		--value-schema '{"type":"bytes","logicalType":"decimal","precision":20,"scale":2}'
+	replays 1 --value-format avro
+}
+
+@test "replay: the fingerprint finds a schema whose id was another registry's" {
+	local id
+
+	two_events
+	for id in "$cancelled" 9999 null; do
+		run -0 produce --input json --value-format avro < <(jq -c ".valueSchemaId = $id" created.json)
+		out ""
+		[ "$(last_id)" = "$created" ]
+	done
+}
+
+@test "replay: without proof, or with a value that no longer fits, the latest schema and one warning" {
+	local edit
+
+	two_events
+	for edit in 'del(.valueSchemaFingerprint)' '.valueSchemaFingerprint = "0"' '.value.id = 5000000000'; do
+		run -0 produce --input json --value-format avro < <(jq -c "$edit | ., ." created.json)
+		out_has "latest schema, id $cancelled"
+		[ "${#lines[@]} $(last_id)" = "1 $cancelled" ]
+	done
+}
+
+@test "replay: an explicit schema wins" {
+	local option
+
+	two_events
+	for option in schema=cancelled.avsc "schema-id=$cancelled" "subject=$T-value"; do
+		run -0 produce --input json --value-format avro "--value-$option" <created.json
+		out ""
+		[ "$(last_id)" = "$cancelled" ]
+	done
+}
+
+@test "replay: without a format, a decoded value is written as text with one warning" {
+	two_events
+	run -0 produce --input json < <(cat created.json created.json)
+	out_has "--value-format auto"
+	[ "${#lines[@]} $(last 1)" = '1 {"id":7}' ]
+}
+
+@test "replay: indented JSON is refused with a remedy" {
+	produce --value a
+	run -1 produce --input json < <(last 1 --json --pretty)
+	out_has "jq -c"
+}
+
+@test "replay: a value that was set to null is a tombstone" {
+	two_events
+	jq -c '.value = null' created.json | produce --input json --value-format avro
+	[ "$(got "$T" -f '%S ')" = "6 6 -1 " ]
+}
