@@ -140,6 +140,15 @@ static struct civil civil_of(int64_t days)
 			      in_year - (153 * month + 2) / 5 + 1};
 }
 
+int64_t java_date_to_proleptic(int64_t days)
+{
+	const struct civil date = civil_of(days);
+	int64_t march_year = date.year - (date.month < 2);
+
+	return days - march_first(march_year, days < GREGORIAN_FIRST_DAY) +
+	       march_first(march_year, false);
+}
+
 /* A point in time in a zone. */
 struct moment {
 	int64_t days, day_ms;

@@ -12,6 +12,9 @@ MUST_USE int java_date_check(const char *pattern, struct err *err);
 
 /* Days since the epoch, as GregorianCalendar counts them. 1 BC is year 0, and January month 1. */
 int64_t java_date_days(int64_t year, int month, int day);
+/* The day that has the same date in the proleptic Gregorian calendar. A February 29 that is only
+ * Julian becomes March 1. */
+int64_t java_date_to_proleptic(int64_t days);
 
 /* Append the time, in the local time zone or in UTC. */
 void java_date_local(struct out *out, const char *pattern, int64_t time_ms);

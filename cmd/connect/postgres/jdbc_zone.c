@@ -84,17 +84,3 @@ int jdbc_zone_parse(const char **out, const char *id, struct arena *arena, struc
 		*out = arena_printf(arena, "'%s'", id);
 	return 0;
 }
-
-int jdbc_zone_check(struct pg *pg, const char *zone, struct err *err)
-{
-	struct out sql;
-
-	out_init(&sql, SIZE_MAX / 2);
-	out_printf(&sql, "SELECT pg_catalog.now() AT TIME ZONE %s", zone);
-	out_byte(&sql, '\0');
-
-	int rc = pg_query(pg, (const char *)sql.data, NULL, 0, NULL, err);
-
-	out_fini(&sql);
-	return rc == E_MALFORMED ? err_add(err, E_INVALID, "db.timezone") : rc;
-}

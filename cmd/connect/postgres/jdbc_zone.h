@@ -11,7 +11,4 @@
 MUST_USE int jdbc_zone_parse(const char **out, const char *id, struct arena *arena,
 			     struct err *err);
 
-/* E_INVALID unless the server knows the zone that jdbc_zone_parse() gave; else as pg_query(). */
-MUST_USE int jdbc_zone_check(struct pg *pg, const char *zone, struct err *err);
-
 #endif

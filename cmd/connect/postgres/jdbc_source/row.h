@@ -9,7 +9,7 @@
 
 #include "cmd/connect/data/value.h"
 #include "cmd/connect/postgres/jdbc_source/options.h"
-#include "cmd/connect/postgres/jdbc_source/zone_rules.h"
+#include "cmd/connect/postgres/zone_rules.h"
 
 /* As java.sql.Timestamp. */
 struct jdbc_instant {

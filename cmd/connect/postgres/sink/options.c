@@ -126,6 +126,10 @@ const struct config_def jdbc_confluent_keys[] = {
 	 .valid = CONFIG_ENUM("DB_TIMEZONE|UTC"), .importance = CONFIG_LOW,
 	 .doc = "With UTC, db.timezone does not apply to a Date. Otherwise a zone west of UTC "
 		"stores the day before."},
+	{"date.calendar.system", CONFIG_TYPE_STRING, "", .importance = CONFIG_LOW,
+	 .doc = "The calendar of Connect's Date and Timestamp before 1582-10-15: LEGACY (Julian), "
+		"the JDBC source's default, or PROLEPTIC_GREGORIAN, as from Debezium. Otherwise "
+		"the latter applies, and the first such date causes a warning."},
 	{"timestamp.fields.list", CONFIG_TYPE_LIST, "", .importance = CONFIG_LOW,
 	 .doc = "The int64 or string fields that hold a time since the epoch, to be written as "
 		"timestamps."},
@@ -219,8 +223,13 @@ static void confluent_retries_read(struct jdbc_options *o, const struct connect_
 static void confluent_times_read(struct jdbc_options *o, const struct connect_config *config,
 				 struct connect_problems *problems)
 {
+	const char *calendar = connect_config_text(config, "date.calendar.system");
 	struct err err = {0};
 
+	if (calendar && strcasecmp(calendar, "LEGACY") == 0)
+		o->calendar = JDBC_CALENDAR_LEGACY;
+	else if (!calendar || strcasecmp(calendar, "PROLEPTIC_GREGORIAN") != 0)
+		o->calendar = JDBC_CALENDAR_UNSET;
 	if (jdbc_zone_parse(&o->zone, connect_config_text(config, "db.timezone"), problems->arena,
 			    &err) < 0)
 		connect_problems_invalid(problems, config, "db.timezone", "%s", err.text);

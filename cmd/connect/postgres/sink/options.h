@@ -31,6 +31,13 @@ enum jdbc_key_mode {
 	JDBC_KEY_RECORD_HEADER,
 };
 
+/* date.calendar.system */
+enum jdbc_calendar {
+	JDBC_CALENDAR_PROLEPTIC,
+	JDBC_CALENDAR_LEGACY,
+	JDBC_CALENDAR_UNSET, /* proleptic, with a warning */
+};
+
 struct jdbc_names {
 	const char *const *items;
 	size_t count;
@@ -66,6 +73,8 @@ struct jdbc_options {
 
 	/* Operands of AT TIME ZONE for Connect's temporal types; NULL: UTC. */
 	const char *zone, *date_zone;
+	int32_t early_offset_seconds; /* of `zone` before ZONE_RULES_START; set on connecting */
+	enum jdbc_calendar calendar;
 	struct jdbc_names timestamp_fields; /* whose plain numbers are timestamps */
 	bool has_nano_timestamps;           /* in those, instead of microseconds */
 

@@ -18,9 +18,9 @@
 #include "base/mem.h"
 #include "cmd/connect/connector.h"
 #include "cmd/connect/postgres/jdbc_session.h"
-#include "cmd/connect/postgres/jdbc_zone.h"
 #include "cmd/connect/postgres/sink/statement.h"
 #include "cmd/connect/postgres/sink/table.h"
+#include "cmd/connect/postgres/zone_rules.h"
 
 #include <inttypes.h>
 
@@ -83,6 +83,18 @@ static int sink_forget_schemas(void *self, UNUSED struct err *err)
 	return 0;
 }
 
+/* E_INVALID unless the server knows the zone. */
+static int sink_load_zone(struct jdbc_sink *s, struct err *err)
+{
+	struct zone_rules rules;
+	int rc;
+
+	zone_rules_init(&rules, &s->pg, s->options.zone);
+	rc = zone_rules_offset(&rules, ZONE_RULES_START - 1, &s->options.early_offset_seconds, err);
+	zone_rules_fini(&rules);
+	return rc == E_MALFORMED ? err_add(err, E_INVALID, "db.timezone") : rc;
+}
+
 static int sink_connect(struct jdbc_sink *s, struct err *err)
 {
 	const struct jdbc_options *o = &s->options;
@@ -90,7 +102,7 @@ static int sink_connect(struct jdbc_sink *s, struct err *err)
 
 	prepared_reset(s);
 	if (rc == 0 && o->zone)
-		rc = jdbc_zone_check(&s->pg, o->zone, err);
+		rc = sink_load_zone(s, err);
 	if (rc < 0)
 		pg_close(&s->pg);
 	return rc;
@@ -231,8 +243,22 @@ static int write_prepare(struct jdbc_sink *s, struct write *w, struct err *err)
 		w->prepared = NULL;
 	if (!w->prepared)
 		return rc;
-	return jdbc_statement_bind(&w->prepared->statement, &change, &s->options, &s->batch_arena,
-				   &w->params, err);
+
+	bool has_early_date = false;
+
+	rc = jdbc_statement_bind(&w->prepared->statement, &change, &s->options, &s->batch_arena,
+				 &w->params, &has_early_date, err);
+	if (has_early_date && s->options.calendar == JDBC_CALENDAR_UNSET) {
+		task_warn(
+			s->context->task,
+			"table %s: a date before 1582-10-15 is written as Gregorian, which shifts "
+			"it "
+			"if the source is Julian: set date.calendar.system to LEGACY for the JDBC "
+			"source's default, or to PROLEPTIC_GREGORIAN",
+			w->table);
+		s->options.calendar = JDBC_CALENDAR_PROLEPTIC;
+	}
+	return rc;
 }
 
 static int batch_prepare(struct jdbc_sink *s, struct err *err)

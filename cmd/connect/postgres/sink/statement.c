@@ -215,7 +215,7 @@ static int column_check(const struct jdbc_column *c, struct err *err)
 
 int jdbc_statement_bind(const struct jdbc_statement *statement, const struct jdbc_change *change,
 			const struct jdbc_options *options, struct arena *arena, const char ***out,
-			struct err *err)
+			bool *has_early_date, struct err *err)
 {
 	struct out text;
 	int rc = 0;
@@ -234,6 +234,7 @@ int jdbc_statement_bind(const struct jdbc_statement *statement, const struct jdb
 		if (value.type == DATA_NULL)
 			continue;
 		value.schema = c->schema;
+		*has_early_date |= jdbc_value_rebase(c->type, options, c->has_zone, &value, arena);
 		out_reset(&text);
 		rc = column_check(c, err);
 		if (rc == 0)

@@ -17,10 +17,11 @@ struct jdbc_statement jdbc_statement_build(const struct jdbc_change *change,
 					   struct jdbc_column *columns, size_t count,
 					   struct arena *arena);
 
-/* The parameters as text in `arena`; NULL is null. E_MALFORMED. */
+/* The parameters as text in `arena`; NULL is null. Sets *has_early_date if jdbc_value_rebase()
+ * finds one. E_MALFORMED. */
 MUST_USE int jdbc_statement_bind(const struct jdbc_statement *statement,
 				 const struct jdbc_change *change,
 				 const struct jdbc_options *options, struct arena *arena,
-				 const char ***out, struct err *err);
+				 const char ***out, bool *has_early_date, struct err *err);
 
 #endif

@@ -2,8 +2,10 @@
 
 #include "base/calendar.h"
 #include "base/decimal.h"
+#include "base/java_date.h"
 #include "base/rfc_uuid.h"
 #include "cmd/connect/postgres/sink/spatial.h"
+#include "cmd/connect/postgres/zone_rules.h"
 #include "output/number_text.h"
 #include "schema/plain.h"
 
@@ -27,6 +29,7 @@
 #define NUMERIC_PRECISION_MAX 1000
 #define TIME_PRECISION_MAX 6
 #define LENGTH_MAX 10485760
+#define DAYS_MIN (-2441000) /* shortly before 4713 BC */
 
 enum form {
 	FORM_PLAIN,
@@ -309,8 +312,11 @@ static int default_define(const struct jdbc_type *type, enum jdbc_target target,
 {
 	struct data_value value = *schema->default_value;
 	struct out text, literal;
+	struct arena arena;
 
 	value.schema = schema;
+	arena_init(&arena);
+	jdbc_value_rebase(type, options, false, &value, &arena);
 	out_init(&text, sql->max);
 	out_init(&literal, sql->max);
 
@@ -323,6 +329,7 @@ static int default_define(const struct jdbc_type *type, enum jdbc_target target,
 	else
 		jdbc_type_localize(type, options, JDBC_TARGET_TEMPORAL, false,
 				   (struct str){(const char *)literal.data, literal.len}, sql);
+	arena_fini(&arena);
 	out_fini(&literal);
 	out_fini(&text);
 	return rc;
@@ -387,12 +394,60 @@ void jdbc_type_localize(const struct jdbc_type *type, const struct jdbc_options 
 			   "((DATE '1970-01-01' + %.*s::time)::timestamptz AT TIME ZONE %s)::time",
 			   STR(operand), zone);
 	else
-		out_printf(sql, "(%.*s::timestamptz AT TIME ZONE %s)::%s", STR(operand), zone,
-			   type->sql);
+		out_printf(sql,
+			   "(CASE WHEN %.*s::timestamptz < pg_catalog.to_timestamp(%" PRId64 ")"
+			   " THEN %.*s::timestamptz AT TIME ZONE INTERVAL '%" PRId32 " seconds'"
+			   " ELSE %.*s::timestamptz AT TIME ZONE %s END)::%s",
+			   STR(operand), ZONE_RULES_START, STR(operand),
+			   options->early_offset_seconds, STR(operand), zone, type->sql);
 	if (target == JDBC_TARGET_TEXT)
 		out_text(sql, "::text");
 	else if (has_zone) /* a date begins at the local midnight */
 		out_printf(sql, "::timestamp AT TIME ZONE %s", zone);
+}
+
+/* The difference between the calendars depends on the local date, hence `offset_seconds`. */
+static bool value_rebase(const struct jdbc_type *type, bool is_legacy, int32_t offset_seconds,
+			 struct data_value *value, struct arena *arena)
+{
+	bool is_date = type->form == FORM_DATE, is_early = false;
+	int64_t number = value->integer, seconds, days;
+
+	/* Arrays are not converted to db.timezone. */
+	if (value->type == DATA_ARRAY && value->count > 0) {
+		struct data_value *items =
+			arena_memdup(arena, value->items, value->count * sizeof(*items));
+
+		for (size_t i = 0; i < value->count; i++)
+			is_early |= value_rebase(type, is_legacy, 0, &items[i], arena);
+		value->items = items;
+		return is_early;
+	}
+	if (!data_type_is_integer(value->type) &&
+	    (value->type != DATA_STRING || !java_parse_long(value->bytes, &number)))
+		return false;
+	seconds =
+		is_date ? number * CALENDAR_DAY_SECONDS : floor_div(number, type->units_per_second);
+	days = floor_div(seconds + offset_seconds, CALENDAR_DAY_SECONDS);
+	is_early = days >= DAYS_MIN && days < java_date_days(1582, 10, 15);
+	if (is_early && is_legacy) {
+		int64_t units_per_day = is_date ? 1 : CALENDAR_DAY_SECONDS * type->units_per_second;
+
+		value->type = type->base;
+		value->integer = number + (java_date_to_proleptic(days) - days) * units_per_day;
+	}
+	return is_early;
+}
+
+bool jdbc_value_rebase(const struct jdbc_type *type, const struct jdbc_options *options,
+		       bool has_zone, struct data_value *value, struct arena *arena)
+{
+	bool is_local = type->form == FORM_DATE ? options->date_zone != NULL : !has_zone;
+
+	if ((type->form != FORM_DATE && type->form != FORM_TIMESTAMP) || type_is_debeziums(type))
+		return false;
+	return value_rebase(type, options->calendar == JDBC_CALENDAR_LEGACY,
+			    is_local ? options->early_offset_seconds : 0, value, arena);
 }
 
 /* The server counts years from 1, before and after Christ. */

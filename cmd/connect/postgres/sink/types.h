@@ -61,6 +61,12 @@ void jdbc_type_localize(const struct jdbc_type *type, const struct jdbc_options 
 			enum jdbc_target target, bool has_zone, struct str operand,
 			struct out *sql);
 
+/* Returns whether the value has a Connect Date or Timestamp before 1582-10-15. With the legacy
+ * calendar, replaces each by the number whose Gregorian date reads as its Julian one. Debezium's
+ * types are always Gregorian. `has_zone` is as above. An array is copied to `arena`. */
+bool jdbc_value_rebase(const struct jdbc_type *type, const struct jdbc_options *options,
+		       bool has_zone, struct data_value *value, struct arena *arena);
+
 /* Appends the text of a value that is not null. E_MALFORMED: PostgreSQL cannot represent it. */
 MUST_USE int jdbc_value_format(const struct jdbc_type *type, enum jdbc_target target,
 			       const struct data_value *value, struct out *out, struct err *err);

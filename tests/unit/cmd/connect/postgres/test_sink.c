@@ -110,7 +110,8 @@ static const char *statement_of(struct fixture *f, const char *config, const cha
 	for (size_t i = 0; i < count; i++)
 		columns[i].target = JDBC_TARGET_TEXT;
 	statement = jdbc_statement_build(&change, &options, columns, count, &f->arena);
-	if (jdbc_statement_bind(&statement, &change, &options, &f->arena, &params, &err) < 0)
+	if (jdbc_statement_bind(&statement, &change, &options, &f->arena, &params, &(bool){false},
+				&err) < 0)
 		return arena_strdup(&f->arena, err.text);
 	text_list_add(&text, "%s", statement.sql);
 	for (size_t i = 0; i < statement.count; i++)

@@ -3,10 +3,14 @@
  *
  * Times are seconds since the epoch. A local time counts the fields of a clock as if they were UTC.
  * Errors are those of pg_query(). */
-#ifndef KAVKA_CMD_CONNECT_POSTGRES_JDBC_SOURCE_ZONE_RULES_H
-#define KAVKA_CMD_CONNECT_POSTGRES_JDBC_SOURCE_ZONE_RULES_H
+#ifndef KAVKA_CMD_CONNECT_POSTGRES_ZONE_RULES_H
+#define KAVKA_CMD_CONNECT_POSTGRES_ZONE_RULES_H
 
 #include "cmd/connect/postgres/libpq.h"
+
+/* 1900-01-01. Before it, java.util.TimeZone has today's standard offset, where the server has local
+ * mean time. */
+#define ZONE_RULES_START INT64_C(-2208988800)
 
 struct zone_rules {
 	struct pg *pg;

@@ -1,16 +1,15 @@
-#include "cmd/connect/postgres/jdbc_source/zone_rules.h"
+#include "cmd/connect/postgres/zone_rules.h"
 
 #include "base/calendar.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define YEAR_1900 INT64_C(-2208988800)
 #define YEAR_2100 INT64_C(4102444800)
 /* Dates and weekdays repeat after 400 years, and with them the rules for the future. */
 #define CYCLE_SECONDS (146097 * CALENDAR_DAY_SECONDS)
 #define PERIOD_SECONDS (366 * CALENDAR_DAY_SECONDS)
-#define PERIOD_COUNT ((YEAR_2100 + CYCLE_SECONDS - YEAR_1900) / PERIOD_SECONDS + 1)
+#define PERIOD_COUNT ((YEAR_2100 + CYCLE_SECONDS - ZONE_RULES_START) / PERIOD_SECONDS + 1)
 
 #define OFFSET_AT(seconds) \
 	"(extract(epoch FROM pg_catalog.to_timestamp(" seconds ") AT TIME ZONE id) - (" seconds "))"
@@ -56,7 +55,7 @@ void zone_rules_fini(struct zone_rules *zone)
 static int period_load(struct zone_rules *zone, struct zone_period *period, struct err *err)
 {
 	const struct libpq *lib = zone->pg->lib;
-	int64_t start = YEAR_1900 + (period - zone->periods) * PERIOD_SECONDS;
+	int64_t start = ZONE_RULES_START + (period - zone->periods) * PERIOD_SECONDS;
 	char from[24], to[24];
 	PGresult *result;
 	int rc;
@@ -79,9 +78,8 @@ static int period_load(struct zone_rules *zone, struct zone_period *period, stru
 
 int zone_rules_offset(struct zone_rules *zone, int64_t instant, int32_t *out, struct err *err)
 {
-	/* Before 1900, java.util.TimeZone has today's standard offset: the smallest offset of a
-	 * year. */
-	bool is_standard = instant < YEAR_1900;
+	/* The standard offset is the smallest of a year. */
+	bool is_standard = instant < ZONE_RULES_START;
 	struct zone_period *period;
 
 	*out = 0;
@@ -91,7 +89,7 @@ int zone_rules_offset(struct zone_rules *zone, int64_t instant, int32_t *out, st
 		instant = YEAR_2100;
 	else if (instant > YEAR_2100)
 		instant = YEAR_2100 + (instant - YEAR_2100) % CYCLE_SECONDS;
-	period = &zone->periods[(instant - YEAR_1900) / PERIOD_SECONDS];
+	period = &zone->periods[(instant - ZONE_RULES_START) / PERIOD_SECONDS];
 	if (!period->changes) {
 		int rc = period_load(zone, period, err);
 
