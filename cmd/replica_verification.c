@@ -4,7 +4,7 @@
  * Each round reads the next batches of all partitions from every broker that has a replica, and
  * compares them as far as all replicas have them committed: they must end at the same offsets and
  * have the same checksums, which must match their contents. The next round continues after the last
- * compared batch. */
+ * compared batch, or after the records that a replica has only in tiered storage. */
 #include "cmd/cli/connect.h"
 #include "cmd/cli/signals.h"
 
@@ -32,6 +32,8 @@
 #define FETCH_FOLLOWER_VERSION 11
 #define FETCH_TOPIC_ID_VERSION 13
 #define FETCH_REPLICA_STATE_VERSION 15
+
+#define TIMESTAMP_EARLIEST_LOCAL (-4)
 
 static int verification_run(struct run *run, void *args);
 
@@ -97,6 +99,7 @@ const struct command cmd_replica_verification = {
 struct replica {
 	int32_t broker_id;
 	int64_t high_watermark; /* -1: the broker did not respond */
+	bool is_remote;         /* the offset is below its local log */
 	const uint8_t *data;
 	size_t len;
 	struct batch next;
@@ -394,6 +397,7 @@ static void take_answer(struct verification *v, const struct call *call)
 
 			if (!r)
 				continue;
+			r->is_remote = data->error_code == KERR_OFFSET_MOVED_TO_TIERED_STORAGE;
 			if (data->error_code != KERR_NONE) {
 				admin_error(&v->why, data->error_code, STR_NULL,
 					    "broker %" PRId32 ": %.*s-%" PRId32,
@@ -405,6 +409,67 @@ static void take_answer(struct verification *v, const struct call *call)
 			r->len = data->records.len;
 		}
 	}
+}
+
+/* Each broker removes its local segments at its own time, so the leader's local start offset does
+ * not hold for the followers. */
+struct local_lookup {
+	struct verification *v;
+	struct arena *arena;
+};
+
+static bool local_start_make(void *ctx, size_t index, struct call *call)
+{
+	const struct local_lookup *lookup = ctx;
+	const struct compared *c = &lookup->v->partitions[index];
+	const struct replica *r = c->replicas, *end = r + c->replica_count;
+	struct list_offsets_request *request;
+	struct list_offsets_request_topic *topic;
+
+	while (r < end && !r->is_remote)
+		r++;
+	if (r == end)
+		return false;
+	topic = WIRE_ARRAY(lookup->arena, list_offsets_request_topic, 1);
+	topic->name = c->topic->name;
+	topic->partitions = WIRE_ARRAY(lookup->arena, list_offsets_request_partition, 1);
+	topic->partitions_count = 1;
+	topic->partitions->partition_index = c->index;
+	topic->partitions->timestamp = TIMESTAMP_EARLIEST_LOCAL;
+	request = WIRE_NEW(lookup->arena, list_offsets_request);
+	request->replica_id = DEBUGGING_CONSUMER;
+	request->topics = topic;
+	request->topics_count = 1;
+	*call = (struct call){.target = TO_NODE(r->broker_id),
+			      .api_key = API_LIST_OFFSETS,
+			      .request = request,
+			      .no_retry = true};
+	return true;
+}
+
+/* After a failure the next round tries again. */
+static int local_start_take(void *ctx, size_t index, const struct call *call,
+			    struct err *err UNUSED)
+{
+	const struct list_offsets_response *response = call->response;
+	const struct local_lookup *lookup = ctx;
+	struct compared *c = &lookup->v->partitions[index];
+
+	if (call->rc == 0 && response->topics_count == 1 &&
+	    response->topics->partitions_count == 1 &&
+	    response->topics->partitions->offset > c->offset) {
+		c->offset = response->topics->partitions->offset;
+		lookup->v->has_moved = true;
+	}
+	return 0;
+}
+
+static int skip_remote_records(struct verification *v, struct arena *arena, struct err *err)
+{
+	struct local_lookup lookup = {v, arena};
+	const struct admin_each each = {v->count, local_start_make, local_start_take, &lookup};
+
+	return admin_call_each(v->client, &each, err);
 }
 
 /* ---- Comparing ------------------------------------------------------------------------------- */
@@ -552,8 +617,10 @@ static int compare_round(struct verification *v, struct err *err)
 		else
 			err_set(&v->why, calls[i].rc, "broker %" PRId32 ": %s", v->brokers[i],
 				err_message(&calls[i].err));
-	if (rc == 0)
+	if (rc == 0) {
 		compare_all(v);
+		rc = skip_remote_records(v, &arena, err);
+	}
 	for (size_t i = 0; i < v->broker_count; i++)
 		call_fini(&calls[i]);
 	arena_fini(&arena);

@@ -568,3 +568,10 @@ has_no_objects()
 	err_has "$key does not take effect"
 	wait_for 60 grep -q "dynamic config $key does not take effect" "$BATS_FILE_TMPDIR/other/log"
 }
+
+@test "tiered storage: replica-verification skips the records that are only remote" {
+	create
+	put_remote 1 10
+	run -0 k replica-verification --once --topics-include "$T"
+	out "1 partitions are compared: all replicas are alike"
+}
