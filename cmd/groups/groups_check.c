@@ -83,8 +83,9 @@ static int check_delete_offsets(const struct groups *g, struct err *err)
 {
 	const struct groups_args *args = g->args;
 	bool is_streams = g->types == GROUPS_STREAMS;
+	bool has_all = args->all_topics && (is_streams || !g->run->is_apache);
 
-	if (args->groups.count > 0 && (args->topics.count > 0 || (is_streams && args->all_topics)))
+	if (args->groups.count > 0 && (args->topics.count > 0 || has_all))
 		return 0;
 	return err_set(err, E_USAGE,
 		       is_streams ? "Option [delete-offsets] takes the [group] and one of these "
@@ -169,7 +170,8 @@ static int check_own_action(const struct groups *g, struct err *err)
 			       verb_given(run)->action, run->verb ? "a group" : "--group GROUP");
 	if (args->list && args->groups.count > 0 && run->verb)
 		return err_set(err, E_USAGE, "--list takes no group");
-	if (args->delete_offsets && (args->groups.count == 0 || args->topics.count == 0))
+	if (args->delete_offsets &&
+	    (args->groups.count == 0 || (args->topics.count == 0 && !args->all_topics)))
 		return err_set(err, E_USAGE, "--delete-offsets requires a group and --topic");
 	if (args->describe && args->state)
 		return err_set(err, E_USAGE, "--state takes no value with --describe");

@@ -400,7 +400,7 @@ static bool delete_is_share(struct groups *g, struct str group)
 	return groups_read(g, group, &view, &ignored) == 0 && view.type == GROUP_SHARE;
 }
 
-/* --all-input-topics of kafka-streams-groups */
+/* --all-topics, and --all-input-topics of kafka-streams-groups */
 static int delete_all_topics(struct groups *g, struct str group, struct position **items,
 			     size_t *count, struct err *err)
 {
@@ -413,26 +413,27 @@ static int delete_all_topics(struct groups *g, struct str group, struct position
 int groups_delete_offsets(struct groups *g, int *code, struct err *err)
 {
 	struct str group = str_of(g->args->groups.items[0]);
-	struct position *items;
-	size_t count;
+	struct position *items = NULL;
+	size_t count = 0;
 	bool is_share, failed = false, done = false;
 	struct err why = {0};
-	int rc;
+	int rc = 0;
 
 	if (g->args->groups.count != 1)
 		return err_set(err, E_USAGE,
 			       "Found multiple arguments for option group, but you asked "
 			       "for only one");
 	is_share = delete_is_share(g, group);
-	if (is_share) {
-		rc = share_delete_offsets(g, group, &items, &count, &why, err);
-	} else {
-		rc = groups_given(g->run, "all-input-topics")
-			     ? delete_all_topics(g, group, &items, &count, err)
-			     : groups_topic_args(g, &items, &count, NULL, err);
-		if (rc == 0)
-			rc = delete_committed(g, group, items, count, &why, err);
-	}
+	if (g->args->topics.count == 0 || groups_given(g->run, "all-input-topics"))
+		rc = delete_all_topics(g, group, &items, &count, err);
+	else if (is_share)
+		items = share_topic_args(g, &count);
+	else
+		rc = groups_topic_args(g, &items, &count, NULL, err);
+	if (rc == 0 && is_share)
+		rc = share_delete_offsets(g, group, items, &count, &why, err);
+	else if (rc == 0)
+		rc = delete_committed(g, group, items, count, &why, err);
 	if (rc < 0)
 		return rc;
 	/* Apache's tools report a failure of the whole request in the row of each partition. */

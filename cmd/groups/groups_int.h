@@ -226,9 +226,11 @@ void groups_report_ages(const struct groups *g, const struct group_view *view, i
 
 /* ---- groups_share.c ------------------------------------------------------------------------- */
 
-/* Deletes the offsets of the topics that --topic names: each is one of `items`, with its `error`.
+/* The topics of --topic, without partitions. */
+struct position *share_topic_args(struct groups *g, size_t *count);
+/* Deletes the offsets of whole topics. `items` is reduced to one for each topic, with its `error`.
  * `why` is set when the whole failed. */
-MUST_USE int share_delete_offsets(struct groups *g, struct str group, struct position **items,
+MUST_USE int share_delete_offsets(struct groups *g, struct str group, struct position *items,
 				  size_t *count, struct err *why, struct err *err);
 
 /* ---- groups_streams.c ----------------------------------------------------------------------- */

@@ -7,26 +7,32 @@
 
 #include <stdlib.h>
 
-int share_delete_offsets(struct groups *g, struct str group, struct position **items, size_t *count,
-			 struct err *why, struct err *err)
+struct position *share_topic_args(struct groups *g, size_t *count)
 {
 	const struct opt_list *given = &g->args->topics;
+	struct position *items = arena_array(g->arena, given->count, sizeof(*items));
+
+	for (*count = 0; *count < given->count; ++*count)
+		items[*count].topic = str_of(given->items[*count]);
+	return items;
+}
+
+int share_delete_offsets(struct groups *g, struct str group, struct position *items, size_t *count,
+			 struct err *why, struct err *err)
+{
 	struct delete_share_group_offsets_request *request =
 		WIRE_NEW(g->arena, delete_share_group_offsets_request);
 	struct delete_share_group_offsets_response *response;
 	int rc;
 
-	*items = arena_array(g->arena, given->count, sizeof(**items));
-	*count = given->count;
+	for (size_t i = 0; i < *count; i++)
+		items[i] = (struct position){.topic = items[i].topic, .partition = -1};
+	*count = positions_sort_unique(items, *count);
 	request->group_id = group;
-	request->topics =
-		WIRE_ARRAY(g->arena, delete_share_group_offsets_request_topic, given->count);
-	request->topics_count = (int32_t)given->count;
-	for (unsigned i = 0; i < given->count; i++) {
-		(*items)[i] = (struct position){.topic = str_of(given->items[i]), .partition = -1};
-		request->topics[i].topic_name = (*items)[i].topic;
-	}
-	qsort(*items, *count, sizeof(**items), position_cmp);
+	request->topics = WIRE_ARRAY(g->arena, delete_share_group_offsets_request_topic, *count);
+	request->topics_count = (int32_t)*count;
+	for (size_t i = 0; i < *count; i++)
+		request->topics[i].topic_name = items[i].topic;
 	rc = client_call(g->client, TO_GROUP(group), API_DELETE_SHARE_GROUP_OFFSETS, request,
 			 g->arena, (void **)&response, NULL, err);
 	if (rc < 0)
@@ -37,7 +43,7 @@ int share_delete_offsets(struct groups *g, struct str group, struct position **i
 		struct position wanted = {.topic = response->responses[i].topic_name,
 					  .partition = -1};
 		struct position *found =
-			bsearch(&wanted, *items, *count, sizeof(**items), position_cmp);
+			bsearch(&wanted, items, *count, sizeof(*items), position_cmp);
 
 		if (found)
 			found->error = response->responses[i].error_code;

@@ -316,3 +316,17 @@ share_fetch_is_throttled()
 	run -0 --separate-stderr "${k[@]}" --all-groups --from-file plan.csv --type share
 	out "$T,$T,0,4"
 }
+
+@test "groups: delete-offsets --all-topics, for consumer and share groups" {
+	improvement
+	"$KAVKA_BIN" topics create -b "$BROKER" "$T-a" "$T-b" -p 2 --wait
+	for type in classic share; do
+		own reset "$T-$type" --type $type -t "$T-a" -t "$T-b" --to-earliest --execute
+		expect 0
+		own delete-offsets "$T-$type" --all-topics
+		expect 0
+		own reset "$T-$type" --to-current --json
+		expect 0
+		out ""
+	done
+}
