@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "client/admin.h"
+#include "client/admin_await.h"
 #include "client/admin_log_dirs.h"
 #include "output/print.h"
 
@@ -42,6 +43,7 @@ struct step {
 	enum step_state state;
 	int64_t deadline_ms; /* of CONFIRMING */
 	int64_t copied_bytes;
+	bool is_completed;
 	bool is_stalled; /* reported as waiting for a broker */
 };
 
@@ -58,6 +60,9 @@ struct waiter {
 	struct ids brokers;   /* alive when the plan was made */
 	int64_t *move_counts; /* by position in `brokers`: active steps that copy from or to it */
 	int64_t finished_bytes;
+	/* The steps of the last poll that completed any, sorted. */
+	struct step **completed;
+	size_t completed_count;
 };
 
 /* Steps, and the partitions that a request about them names. */
@@ -104,6 +109,7 @@ static void step_finish(struct waiter *w, struct step *step, const char *state, 
 	bool is_completed = strcmp(state, "completed") == 0;
 
 	step->state = STEP_FINISHED;
+	step->is_completed = is_completed;
 	step_count(w, step, -1);
 	w->finished_count++;
 	w->finished_bytes += step_bytes(step);
@@ -223,14 +229,25 @@ static void step_watch(struct waiter *w, struct step *step)
 	step->is_stalled = is_stalled;
 }
 
+/* A move that only adds replicas shows its target from the start, so the ISR counts too. */
+static bool step_is_placed(const struct step *step, const struct metadata_response_partition *now)
+{
+	return now && ids_same(replicas_of(now), step->part->replicas) &&
+	       ids_contain(isr_of(now), step->adding);
+}
+
+static bool step_is_applied(const struct step *step, const struct metadata_response_partition *now)
+{
+	return step_is_placed(step, now) &&
+	       (!step->elects || now->leader_id == step->part->replicas.items[0]);
+}
+
 static void step_confirm(struct waiter *w, struct step *step,
 			 const struct metadata_response_partition *now, struct steps *elections)
 {
-	/* A move that only adds replicas shows its target from the start, so the ISR counts too. */
-	bool is_placed = now && ids_same(replicas_of(now), step->part->replicas) &&
-			 ids_contain(isr_of(now), step->adding);
+	bool is_placed = step_is_placed(step, now);
 
-	if (is_placed && (!step->elects || now->leader_id == step->part->replicas.items[0]))
+	if (step_is_applied(step, now))
 		step_finish(w, step, "completed", NULL);
 	else if (clock_mono_ms() >= step->deadline_ms)
 		step_finish(w, step, "failed",
@@ -345,6 +362,12 @@ static int waiter_poll(struct waiter *w, struct err *err)
 		rc = ask_metadata(&w->poll, names, name_count, &metadata, err);
 	for (size_t i = 0; rc == 0 && i < all.count; i++)
 		step_advance(w, all.items[i], &current, &metadata, &starts, &elections);
+	for (size_t i = 0, count = 0; i < all.count; i++) {
+		if (!all.items[i]->is_completed)
+			continue;
+		w->completed[count++] = all.items[i];
+		w->completed_count = count;
+	}
 	if (rc == 0)
 		rc = waiter_probe(w, &starts, err);
 	if (rc == 0 && starts.count)
@@ -466,6 +489,39 @@ static int waiter_run(struct waiter *w, struct err *err)
 	return 0;
 }
 
+static bool waiter_is_applied(void *ctx, const void *response)
+{
+	struct waiter *w = ctx;
+	const struct metadata_index metadata = metadata_index_of(&w->poll_arena, response);
+
+	for (size_t i = 0; i < w->completed_count; i++) {
+		const struct part *part = w->completed[i]->part;
+		const struct metadata_response_partition *now =
+			metadata_index_partition(&metadata, part->topic, part->partition);
+
+		if (now && !step_is_applied(w->completed[i], now))
+			return false;
+	}
+	return true;
+}
+
+/* Brokers apply changes in order, so one that shows the last steps shows all. A timeout is no
+ * failure: the steps did complete, and their partitions may have changed again. */
+static void waiter_await_brokers(struct waiter *w)
+{
+	struct str *names = arena_array(&w->poll_arena, w->completed_count, sizeof(*names));
+	struct admin_await await = {API_METADATA, NULL, waiter_is_applied, w, CONFIRM_MS};
+	struct err err = {0};
+	size_t count = 0;
+
+	for (size_t i = 0; i < w->completed_count; i++)
+		if (count == 0 || !str_eq(names[count - 1], w->completed[i]->part->topic))
+			names[count++] = w->completed[i]->part->topic;
+	await.request = admin_metadata_request(&w->poll_arena, names, count);
+	if (admin_await(w->r->client, &await, &err) < 0)
+		output_note(w->r->run, "%s", err_message(&err));
+}
+
 /* Returns whether no move is left in flight. */
 static bool waiter_cancel(struct waiter *w)
 {
@@ -576,6 +632,7 @@ static void waiter_init(struct waiter *w, struct reassign *r, const struct metad
 	w->poll.arena = &w->poll_arena;
 	w->pending = arena_array(r->arena, count, sizeof(struct step *));
 	w->active = arena_array(r->arena, ACTIVE_MAX, sizeof(struct step *));
+	w->completed = arena_array(r->arena, ACTIVE_MAX, sizeof(struct step *));
 	w->move_counts = arena_array(r->arena, (size_t)r->live.count + 1, sizeof(int64_t));
 	for (size_t i = 0; i < count; i++) {
 		steps[i] = step_of(r, &r->plan.parts[i], metadata);
@@ -608,6 +665,8 @@ int reassign_wait(struct reassign *r, const struct metadata_index *metadata, str
 	if (rc == 0)
 		rc = waiter_run(w, err);
 	rc = waiter_end(w, &undo, rc, err);
+	if (rc == 0 && w->completed_count > 0)
+		waiter_await_brokers(w);
 	r->signal = w->signals.caught;
 	signals_stop(&w->signals);
 	arena_fini(&w->poll_arena);

@@ -281,7 +281,7 @@ int topics_create(struct topics *t, struct err *err)
 	created.items =
 		arena_array(t->arena, (size_t)response->topics_count + 1, sizeof(*created.items));
 	create_take(t, request, response, &created);
-	rc = topics_settle(t, &created, false, err);
+	rc = topics_settle(t, &created, err);
 	return rc < 0 ? rc : topics_outcome(t, err);
 }
 
@@ -405,6 +405,10 @@ int topics_alter(struct topics *t, struct err *err)
 	rc = alter_send(t, &names, t->args->dry_run, &response, err);
 	if (rc < 0)
 		return rc;
+
+	struct topic_names altered = {
+		arena_array(t->arena, (size_t)response->results_count, sizeof(struct str)), 0};
+
 	for (int32_t i = 0; i < response->results_count; i++) {
 		const struct create_partitions_response_topic_result *r = &response->results[i];
 		struct err why = {0};
@@ -416,13 +420,13 @@ int topics_alter(struct topics *t, struct err *err)
 				t->args->cluster.zookeeper ? "Adding partitions succeeded!" : NULL;
 
 			topics_done(t, r->name, t->args->dry_run ? preview : done);
+			altered.items[altered.count++] = r->name;
 			continue;
 		}
 		kafka_error_set(&why, r->error_code, r->error_message);
 		topics_failed(t, r->name, &why);
 	}
-	if (t->failed_count == 0)
-		rc = topics_settle(t, &names, false, err);
+	rc = topics_settle(t, &altered, err);
 	return rc < 0 ? rc : topics_outcome(t, err);
 }
 
@@ -481,11 +485,16 @@ int topics_alter_configs(struct topics *t, struct err *err)
 		rc = admin_alter_send(alter, t->client, TO_CONTROLLER, &response, err);
 	if (rc < 0)
 		return rc;
+
+	struct topic_names altered = {
+		arena_array(t->arena, (size_t)response->responses_count, sizeof(struct str)), 0};
+
 	for (int32_t i = 0; i < response->responses_count; i++) {
 		struct str name = response->responses[i].resource_name;
 		struct err why = {0};
 
 		if (response->responses[i].error_code == KERR_NONE) {
+			altered.items[altered.count++] = name;
 			topics_done(t, name,
 				    arena_printf(t->arena, "%s config for topic %.*s.", verb,
 						 STR(name)));
@@ -495,5 +504,6 @@ int topics_alter_configs(struct topics *t, struct err *err)
 				response->responses[i].error_message);
 		topics_failed(t, name, &why);
 	}
-	return topics_outcome(t, err);
+	rc = topics_await_configs(t, &altered, &alter->request, err);
+	return rc < 0 ? rc : topics_outcome(t, err);
 }

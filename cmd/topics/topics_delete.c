@@ -56,8 +56,12 @@ static int delete_ask(struct topics *t, const struct topic_names *names, struct 
 	return err_set(err, E_INTERRUPTED, "nothing was deleted");
 }
 
-static void delete_take(struct topics *t, const struct delete_topics_response *response)
+static int delete_take(struct topics *t, const struct delete_topics_response *response,
+		       struct err *err)
 {
+	struct topic_names deleted = {
+		arena_array(t->arena, (size_t)response->responses_count, sizeof(struct str)), 0};
+
 	/* brokers answer in no order */
 	qsort(response->responses, (size_t)response->responses_count, sizeof(*response->responses),
 	      str_order);
@@ -67,6 +71,7 @@ static void delete_take(struct topics *t, const struct delete_topics_response *r
 		struct err why = {0};
 
 		if (topic->error_code == KERR_NONE) {
+			deleted.items[deleted.count++] = topic->name;
 			topics_done(
 				t, topic->name,
 				arena_printf(t->arena, "Deleted topic %.*s.", STR(topic->name)));
@@ -75,6 +80,7 @@ static void delete_take(struct topics *t, const struct delete_topics_response *r
 		kafka_error_set(&why, topic->error_code, topic->error_message);
 		topics_failed(t, topic->name, &why);
 	}
+	return topics_settle(t, &deleted, err);
 }
 
 int topics_delete(struct topics *t, struct err *err)
@@ -106,9 +112,7 @@ int topics_delete(struct topics *t, struct err *err)
 		rc = d.call.rc;
 	}
 	if (rc == 0)
-		delete_take(t, d.call.response);
-	if (rc == 0 && t->failed_count == 0)
-		rc = topics_settle(t, &d.names, true, err);
+		rc = delete_take(t, d.call.response, err);
 	call_fini(&d.call);
 	return rc < 0 ? rc : topics_outcome(t, err);
 }

@@ -104,15 +104,17 @@ MUST_USE int topics_match(struct topics *t, struct topic_names *out, bool *by_pa
 MUST_USE int topics_match_any(struct topics *t, struct topic_names *out, struct err *err);
 /* Adds the nearest existing name to the error about t->unmatched. Costs a Metadata request. */
 void topics_suggest(struct topics *t, struct err *err);
-/* Waits until each topic has leaders for all partitions, or (`gone`) is no longer there.
- * E_TIMEOUT. */
-MUST_USE int topics_wait(struct topics *t, const struct topic_names *names, bool gone,
-			 int64_t limit_ms, struct err *err);
-/* After topics were created, grew or (`gone`) were deleted: waits as --wait says, and in any case
- * for a moment, so that the next command of a script finds them so. */
-MUST_USE int topics_settle(struct topics *t, const struct topic_names *names, bool gone,
-			   struct err *err);
-#define TOPICS_SETTLE_MS 3000
+
+/* ---- topics_wait.c ------------------------------------------------------------------------ */
+
+/* Waits until the topics have leaders for all partitions, or are deleted: with --wait on every
+ * reachable broker (E_TIMEOUT), otherwise briefly on one. */
+MUST_USE int topics_settle(struct topics *t, const struct topic_names *names, struct err *err);
+/* With --wait, waits until every reachable broker shows the configs that `request` has changed. */
+MUST_USE int topics_await_configs(struct topics *t, const struct topic_names *names,
+				  const struct incremental_alter_configs_request *request,
+				  struct err *err);
+
 #define TOPICS_TIMEOUT_MS 60000
 
 /* How long the controller may take, and --wait. */

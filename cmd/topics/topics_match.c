@@ -1,8 +1,7 @@
-/* Which topics --topic means, and waiting for them. */
+/* Which topics --topic means. */
 #include "cmd/cli/kafka_error.h"
 #include "cmd/topics/topics_int.h"
 
-#include "base/clock.h"
 #include "base/near.h"
 #include "client/admin.h"
 #include "client/guard.h"
@@ -217,72 +216,4 @@ int topics_match_any(struct topics *t, struct topic_names *out, struct err *err)
 	bool unused = false;
 
 	return match_all(t, false, out, &unused, err);
-}
-
-/* ---- Waiting ------------------------------------------------------------------------------ */
-
-#define WAIT_STEP_MS 50
-
-/* Is it as it is waited for? */
-static bool wait_is_over(const struct topics *t, const struct metadata_response_topic *topic,
-			 bool gone)
-{
-	int64_t least = t->args->alter ? t->args->partitions : 1;
-
-	if (gone)
-		return topic->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
-	if (topic->error_code != KERR_NONE || topic->partitions_count < least)
-		return false;
-	for (int32_t p = 0; p < topic->partitions_count; p++) {
-		if (topic->partitions[p].leader_id < 0)
-			return false;
-	}
-	return true;
-}
-
-int topics_settle(struct topics *t, const struct topic_names *names, bool gone, struct err *err)
-{
-	struct err ignored = {0};
-
-	if (names->count == 0 || t->args->dry_run)
-		return 0;
-	if (t->args->wait)
-		return topics_wait(t, names, gone, topics_timeout_ms(t->args), err);
-	/* A controller serves no Metadata. */
-	if (client_config_is_set(client_config_of(t->client), CC_BOOTSTRAP_CONTROLLERS))
-		return 0;
-	/* Brokers hear of it a moment after the controller has answered. */
-	(void)(topics_wait(t, names, gone, TOPICS_SETTLE_MS, &ignored) < 0);
-	return 0;
-}
-
-int topics_wait(struct topics *t, const struct topic_names *names, bool gone, int64_t limit_ms,
-		struct err *err)
-{
-	int64_t until = clock_mono_ms() + limit_ms;
-
-	for (;;) {
-		struct metadata_response *response;
-		struct arena round;
-		int32_t open = 0;
-		int rc;
-
-		arena_init(&round);
-		rc = admin_metadata(t->client, names->items, names->count, &round, &response, err);
-		for (int32_t i = 0; rc == 0 && i < response->topics_count; i++)
-			open += !wait_is_over(t, &response->topics[i], gone);
-		arena_fini(&round);
-		if (rc < 0)
-			return rc;
-		if (open == 0)
-			return 0;
-		if (clock_mono_ms() >= until)
-			return err_set(err, E_TIMEOUT,
-				       gone ? "%d topics still exist after %d s"
-					    : "%d topics lack leaders after %d s",
-				       open, (int)(limit_ms / 1000));
-		rc = client_sleep(t->client, WAIT_STEP_MS);
-		if (rc < 0)
-			return err_set(err, rc, "%s", err_text(rc));
-	}
 }

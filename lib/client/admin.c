@@ -1,5 +1,6 @@
 #define SAY_PLACE "client/admin"
 #include "client/admin.h"
+#include "client/admin_await.h"
 #include "client/client_int.h"
 #include "client/offsets.h"
 #include "client/positions.h"
@@ -93,21 +94,14 @@ int admin_call_each(struct client *c, const struct admin_each *each, struct err 
 int admin_metadata(struct client *c, const struct str *names, size_t count, struct arena *arena,
 		   struct metadata_response **out, struct err *err)
 {
-	struct metadata_request *req = WIRE_NEW(arena, metadata_request);
 	struct call call = {
 		.target = TO_ANY,
 		.api_key = API_METADATA,
 		.version_min = 4,
-		.request = req,
+		.request = admin_metadata_request(arena, names, count),
 	};
-	int rc;
+	int rc = client_call_all(c, &call, 1, err);
 
-	req->allow_auto_topic_creation = false;
-	req->topics = WIRE_ARRAY(arena, metadata_request_topic, count);
-	for (size_t i = 0; i < count; i++)
-		req->topics[i].name = names[i];
-	req->topics_count = names ? (int32_t)count : -1;
-	rc = client_call_all(c, &call, 1, err);
 	if (rc == 0)
 		rc = admin_response(&call, arena, (void **)out, err);
 	call_fini(&call);

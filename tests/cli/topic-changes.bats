@@ -177,3 +177,10 @@ is_literal()
 	run -0 k topics list "$T-eu" "$T.eu"
 	out ""
 }
+
+@test "--wait recognizes a config in the broker's spelling" {
+	k topics alter "$T-eu" --config min.cleanable.dirty.ratio=.50 --config preallocate=TRUE \
+		--config 'cleanup.policy=compact, delete' --wait
+	run -0 k configs describe "$T-eu"
+	out_has "preallocate=true"
+}
