@@ -12,6 +12,7 @@
 #include "output/print.h"
 #include "transfer/lateness.h"
 
+#include <errno.h>
 #include <inttypes.h>
 
 struct backup_args {
@@ -25,6 +26,13 @@ struct expired {
 	int64_t record_count;
 };
 
+/* The topics that an earlier run has selected, and those of them that existed. */
+struct coverage {
+	struct spec spec;
+	struct topic_selection selection;
+	bool is_known;
+};
+
 struct backup {
 	struct job job;
 	struct backup_writer writer;
@@ -36,6 +44,9 @@ struct backup {
 	int64_t retention_ms; /* -1: nothing expires */
 	struct expired *expired;
 	size_t expired_count;
+	int64_t attempt_ms;              /* the start of the previous run, complete or not */
+	bool may_reclaim, has_reclaimed; /* see backup_reclaim() */
+	struct coverage *coverages;      /* of the runs in `previous`; NULL until they are needed */
 };
 
 static int backup_run(struct run *run, void *data);
@@ -149,6 +160,8 @@ static int backup_identify(struct backup *b, struct err *err)
 			       "new directory",
 			       b->job.dir, STR(m->cluster_id), STR(metadata->cluster_id));
 	}
+	if (m->run_count > 0)
+		b->attempt_ms = manifest_last_run(m)->time_ms;
 	manifest_add_run(m, clock_wall_ms())->is_cluster_wide = !b->job.topics.included;
 	return backup_select_topics(b, metadata, err);
 }
@@ -328,15 +341,6 @@ static int64_t gap_count(struct backup_totals totals)
 	return totals.offset_count - totals.record_count - totals.missed_count;
 }
 
-/* The topic at this index in the last complete backup, or NULL. Losses are judged against it, since
- * an interrupted run has reported nothing. */
-static const struct backup_topic *backup_previous_topic(const struct backup *b, size_t index)
-{
-	const struct manifest *m = &b->previous.manifest;
-
-	return index < m->topic_count ? m->topics[index] : NULL;
-}
-
 /* A topic was last caught up at the start of its previous run, and may have been read just now. */
 static void backup_check_tombstones(struct backup *b, struct backup_topic *t,
 				    const struct backup_topic *before)
@@ -456,15 +460,47 @@ static struct str backup_select(void *ctx, struct str name, struct arena *arena 
 	return spec_find_topic(&b->spec, name) ? name : STR_NULL;
 }
 
+static void coverage_load(struct backup *b, const struct backup_run *run, struct coverage *c)
+{
+	struct job *job = &b->job;
+	struct backup_state state;
+	struct err ignored = {0};
+
+	spec_init(&c->spec);
+	if (job_load_run(job, &b->previous, run, &c->spec, &state, &ignored) < 0 ||
+	    c->spec.scope_count == 0)
+		return;
+	/* --exclude-topic is not stored, so that of this run stands in for it. */
+	if (c->spec.scopes[0].sections & SPEC_TOPICS || job->topics.excluded)
+		c->is_known = topic_selection_init(&c->selection, c->spec.scopes[0].topic_pattern,
+						   NULL, &job->run->arena, &ignored) == 0;
+}
+
+static bool backup_is_newer(void *ctx, struct str name)
+{
+	struct backup *b = ctx;
+	const struct manifest *m = &b->previous.manifest;
+
+	if (!b->coverages) {
+		b->coverages =
+			arena_array(&b->job.run->arena, m->run_count + 1, sizeof(*b->coverages));
+		for (size_t i = 0; i < m->run_count; i++)
+			coverage_load(b, m->runs[i], &b->coverages[i]);
+	}
+	for (const struct coverage *c = b->coverages; c < b->coverages + m->run_count; c++)
+		if (c->is_known && topic_selection_has(&c->selection, name) &&
+		    !spec_find_topic(&c->spec, name))
+			return true;
+	return false;
+}
+
 /* The old records of a topic stay as long as its new ones cannot be saved. The times are bounded by
  * that of the previous run, so that one run with a wrong clock cannot shorten the retention. */
-static void backup_expire(struct backup *b)
+static void backup_expire(struct backup *b, int64_t previous_ms)
 {
 	struct store *store = &b->writer.store;
 	const struct manifest *m = &store->manifest;
-	const struct backup_run *previous = manifest_last_run(&b->previous.manifest);
 	int64_t now_ms = manifest_last_run(m)->time_ms;
-	int64_t previous_ms = previous ? previous->time_ms : now_ms;
 	int64_t deadline_ms = INT64_MAX;
 
 	/* A cluster that has lost its disks may come back with its id, and without topics. */
@@ -500,6 +536,7 @@ static int backup_records(struct backup *b, struct err *err)
 {
 	struct job *job = &b->job;
 	const struct manifest *m = &b->writer.store.manifest;
+	const struct backup_run *previous = manifest_last_run(&b->previous.manifest);
 	struct transfer_options options = job_transfer_options(job);
 	int rc;
 
@@ -518,13 +555,42 @@ static int backup_records(struct backup *b, struct err *err)
 		return rc;
 	if (!b->may_miss_topics)
 		backup_sink_mark_deleted(&b->sink, job->transfer, job, selection_has);
+	/* Losses are judged against the last complete run: an interrupted one has reported none. */
 	for (size_t i = 0; i < m->topic_count; i++) {
-		backup_check_tombstones(b, m->topics[i], backup_previous_topic(b, i));
-		backup_note_missed(b, m->topics[i], backup_previous_topic(b, i));
+		struct backup_topic *t = m->topics[i];
+		const struct backup_topic *before =
+			manifest_generation(&b->previous.manifest, t->name, t->generation);
+
+		backup_check_tombstones(b, t, before);
+		backup_note_missed(b, t, before);
 	}
 	if (b->writer.expires)
-		backup_expire(b);
+		backup_expire(b, (previous ? previous : manifest_last_run(m))->time_ms);
 	return job->args->dry_run ? 0 : backup_commit(b, err);
+}
+
+/* Applies the retention although the disk is full. The run is repeated if that has freed space. */
+static void backup_reclaim(struct backup *b)
+{
+	struct job *job = &b->job;
+	struct err err = {0};
+
+	/* The run may have failed before it listed the log start offsets. */
+	if (b->sink.topic_count == 0 && transfer_plan(job->transfer, &err) < 0)
+		return;
+	if (!b->may_miss_topics)
+		backup_sink_mark_deleted(&b->sink, job->transfer, job, selection_has);
+	if (!b->expired)
+		backup_expire(b, b->attempt_ms);
+	if (!b->expired)
+		return;
+	if (backup_writer_reclaim(&b->writer, &err) < 0) {
+		job_warn(job, "cannot apply --retention: %s", err_message(&err));
+		return;
+	}
+	for (size_t i = 0; i < b->expired_count; i++)
+		b->has_reclaimed |= b->expired[i].record_count > 0;
+	backup_report_expired(b);
 }
 
 static int backup_cluster(struct backup *b, struct err *err)
@@ -544,6 +610,14 @@ static int backup_cluster(struct backup *b, struct err *err)
 	if (rc < 0)
 		return rc;
 	rc = backup_records(b, err);
+	if ((rc == -ENOSPC || rc == -EDQUOT) && b->may_reclaim && b->writer.expires &&
+	    b->previous.manifest.run_count > 0 && !bucket_is(&job->env))
+		backup_reclaim(b);
+	if (b->has_reclaimed) {
+		output_note(job->run, "%s; continuing in the space of the expired records",
+			    err_message(err));
+		return 0;
+	}
 	if (rc == 0)
 		backup_report(b);
 	else if (!job->args->dry_run)
@@ -563,6 +637,8 @@ static int backup_write(struct backup *b, struct err *err)
 		return rc;
 	spec_init(&b->spec);
 	backup_sink_init(&b->sink, &b->writer, &b->spec);
+	b->sink.is_newer = backup_is_newer;
+	b->sink.ctx = b;
 	rc = job->args->dry_run ? backup_writer_inspect(&b->writer, &job->env, job->dir, err)
 				: backup_writer_open(&b->writer, &job->env, job->dir, err);
 	if (rc == E_CORRUPT)
@@ -572,6 +648,10 @@ static int backup_write(struct backup *b, struct err *err)
 		/* The writer has read it too, so it can only be missing. */
 		(void)!store_open(&b->previous, &job->env, job->dir, NULL);
 		rc = backup_cluster(b, err);
+		for (size_t i = 0; b->coverages && i < b->previous.manifest.run_count; i++) {
+			topic_selection_fini(&b->coverages[i].selection);
+			spec_fini(&b->coverages[i].spec);
+		}
 		store_close(&b->previous);
 	}
 	backup_writer_close(&b->writer);
@@ -595,22 +675,32 @@ static int backup_parse_retention(struct backup *b, const char *text, struct err
 	return 0;
 }
 
-static int backup_run(struct run *run, void *data)
+/* Returns the exit code. */
+static int backup_attempt(struct backup *b, struct run *run, const struct backup_args *args)
 {
-	const struct backup_args *args = data;
-	struct backup b = {.retention_ms = -1};
 	struct err err = {0};
-	int rc = job_init(&b.job, run, &args->job, &err);
+	int rc = job_init(&b->job, run, &args->job, &err);
 
-	b.job.topics.is_broad = true;
+	b->job.topics.is_broad = true;
 	if (rc == 0)
 		rc = opt_conflict(run, "verify", "exclude retention dry-run checkpoint-ms", &err);
-	if (args->allows_unconditional && bucket_is(&b.job.env))
-		bucket_allow_unconditional(&b.job.env);
+	if (args->allows_unconditional && bucket_is(&b->job.env))
+		bucket_allow_unconditional(&b->job.env);
 	if (rc == 0 && args->retention)
-		rc = backup_parse_retention(&b, args->retention, &err);
+		rc = backup_parse_retention(b, args->retention, &err);
 	if (rc == 0)
-		rc = args->verify ? verify_backup(&b.job, &err) : backup_write(&b, &err);
-	b.job.is_partial &= rc == 0;
-	return job_finish(&b.job, rc, &err);
+		rc = args->verify ? verify_backup(&b->job, &err) : backup_write(b, &err);
+	b->job.is_partial &= rc == 0;
+	return job_finish(&b->job, rc, &err);
+}
+
+static int backup_run(struct run *run, void *data)
+{
+	struct backup b = {.retention_ms = -1, .may_reclaim = true};
+	int code = backup_attempt(&b, run, data);
+
+	if (!b.has_reclaimed || b.job.signals.caught)
+		return code;
+	b = (struct backup){.retention_ms = -1};
+	return backup_attempt(&b, run, data);
 }

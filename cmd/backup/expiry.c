@@ -65,19 +65,8 @@ static int64_t expire_records(const struct store *s, struct backup_partition *p,
 	return MIN(count, p->record_count);
 }
 
-static int64_t expire_partition(const struct store *s, struct backup_partition *p, int64_t now_ms,
-				int64_t deadline_ms)
+static int64_t expire_segments(const struct store *s, struct backup_partition *p, size_t count)
 {
-	size_t count = 0;
-
-	for (size_t i = 0; i < p->segment_count; i++) {
-		struct backup_segment *segment = &p->segments[i];
-
-		if (segment->gone_ms < 0 && segment_end_offset(p, i) <= p->log_start_offset)
-			segment->gone_ms = now_ms;
-		if (i == count && segment->gone_ms >= 0 && segment->gone_ms <= deadline_ms)
-			count++;
-	}
 	if (count == 0)
 		return 0;
 
@@ -95,6 +84,22 @@ static int64_t expire_partition(const struct store *s, struct backup_partition *
 	return record_count;
 }
 
+static int64_t expire_partition(const struct store *s, struct backup_partition *p, int64_t now_ms,
+				int64_t deadline_ms)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < p->segment_count; i++) {
+		struct backup_segment *segment = &p->segments[i];
+
+		if (segment->gone_ms < 0 && segment_end_offset(p, i) <= p->log_start_offset)
+			segment->gone_ms = now_ms;
+		if (i == count && segment->gone_ms >= 0 && segment->gone_ms <= deadline_ms)
+			count++;
+	}
+	return expire_segments(s, p, count);
+}
+
 int64_t expiry_apply(struct store *s, struct backup_topic *t, int64_t now_ms, int64_t deadline_ms)
 {
 	int64_t count = 0;
@@ -106,6 +111,39 @@ int64_t expiry_apply(struct store *s, struct backup_topic *t, int64_t now_ms, in
 	for (size_t i = 0; i < t->partition_count; i++)
 		count += expire_partition(s, t->partitions[i], now_ms, deadline_ms);
 	return count;
+}
+
+static void follow_partition(const struct store *s, struct backup_partition *p,
+			     const struct backup_partition *later)
+{
+	int64_t kept_offset = later->segment_count > 0 ? later->segments[0].base_offset : INT64_MAX;
+	size_t count = 0;
+
+	while (count < p->segment_count && p->segments[count].base_offset < kept_offset)
+		count++;
+	expire_segments(s, p, count);
+	for (size_t i = 0; i < p->segment_count && i < later->segment_count; i++)
+		if (p->segments[i].base_offset == later->segments[i].base_offset)
+			p->segments[i].gone_ms = later->segments[i].gone_ms;
+}
+
+void expiry_follow(struct store *s, const struct manifest *later)
+{
+	for (size_t i = s->manifest.topic_count; i-- > 0;) {
+		struct backup_topic *t = s->manifest.topics[i];
+		const struct backup_topic *kept =
+			manifest_generation(later, t->name, t->generation);
+
+		if (!kept) {
+			manifest_remove_topic(&s->manifest, t);
+			continue;
+		}
+		/* A restore would leave out a replaced generation whose successor it lacks. */
+		if (manifest_topic(later, t->name) == kept)
+			t->gone_ms = kept->gone_ms;
+		for (size_t j = 0; j < t->partition_count; j++)
+			follow_partition(s, t->partitions[j], kept->partitions[j]);
+	}
 }
 
 /* ---- Files ----------------------------------------------------------------------------------- */

@@ -15,6 +15,9 @@
  * ended by then is removed from the manifest. Changes no file. */
 int64_t expiry_apply(struct store *s, struct backup_topic *t, int64_t now_ms, int64_t deadline_ms);
 
+/* Drops and marks in an earlier state of the backup what expiry_apply() has in `later`. */
+void expiry_follow(struct store *s, const struct manifest *later);
+
 /* After a commit, under the writer's lock: removes the segment files that the manifest lacks,
  * including those that a killed run has left, and the directories that become empty. */
 MUST_USE int expiry_remove_files(const struct store *s, struct err *err);

@@ -159,6 +159,14 @@ static void job_note(void *ctx, const char *text)
 	output_note(job->run, "%s", text);
 }
 
+static void job_pass_warning(void *ctx, const char *text)
+{
+	struct job *job = ctx;
+
+	progress_hide(&job->progress);
+	print_error("%s: warning: %s\n", job->run->name, text);
+}
+
 static void job_progress(void *ctx, const struct transfer_totals *totals)
 {
 	struct job *job = ctx;
@@ -181,6 +189,7 @@ struct transfer_options job_transfer_options(struct job *job)
 	return (struct transfer_options){
 		.commit_ms = job->args->commit_ms,
 		.note = job_note,
+		.warn = job_pass_warning,
 		.progress = job_progress,
 		.failed = job_failed,
 		.ctx = job,

@@ -24,6 +24,8 @@ static void report_json_outcome(struct json_out *j, const struct job *job,
 	json_out_text(j, "outcome", transfer_status_name(status));
 	if (part && part->topic->is_trimmed)
 		json_out_bool(j, "trimmed", true);
+	if (part && part->topic->is_unverified)
+		json_out_bool(j, "unverified", true);
 	if (status == TRANSFER_TOPIC_HELD)
 		json_out_int(j, "heldOffsets", held_count(part->topic));
 	if (status == TRANSFER_TOPIC_FAILED)

@@ -71,6 +71,9 @@ static const struct opt restore_opts[] = {
 	{"checkpoint-ms", OPT_INT, AT(commit_ms), .arg = "ms", .value = "2000", .min = 1,
 	 .max = INT32_MAX,
 	 .help = "The time between the checkpoints that a repeated run resumes from."},
+	{"no-transactions", OPT_FLAG, AT_OWN(no_transactions),
+	 .help = "Write no transaction markers, which mislead seeks by timestamp; after a failure, "
+		 "the unfinished target topics must be deleted."},
 	OPT_END,
 };
 
@@ -83,7 +86,7 @@ static const struct example restore_examples[] = {
 
 static const struct opt_group restore_opt_groups[] = {
 	{"Selection", "topic exclude-topic group until generation exclude offsets-only"},
-	{"Restore", "as append cluster-wide keep-retention dry-run checkpoint-ms"},
+	{"Restore", "as append cluster-wide keep-retention dry-run no-transactions checkpoint-ms"},
 	{0},
 };
 
@@ -152,6 +155,7 @@ static struct transfer_options restore_transfer_options(struct restore *r)
 	options.sets_configs = job->sections & SPEC_TOPICS;
 	options.has_until = r->args->until != NULL;
 	options.until_ms = r->until_ms - 1;
+	options.avoids_transactions = r->args->no_transactions;
 	options.appends = r->args->append;
 	options.is_for_groups = r->args->offsets_only;
 	return options;
@@ -166,7 +170,7 @@ static void restore_drop_refused(struct restore *r)
 	struct err err = {0};
 	size_t count = 0, failed_count = 0;
 
-	options.note = NULL;
+	options.note = options.warn = NULL;
 
 	struct transfer *trial = transfer_new(&options);
 
@@ -621,6 +625,8 @@ static int restore_parse_options(struct restore *r, struct err *err)
 	struct job *job = &r->job;
 	int rc = opt_conflict(job->run, "offsets-only", "append exclude cluster-wide", err);
 
+	if (rc == 0)
+		rc = opt_conflict(job->run, "no-transactions", "append", err);
 	if (rc < 0)
 		return rc;
 	if (args->cluster_wide && (args->job.topic || args->as))

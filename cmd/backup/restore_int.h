@@ -13,7 +13,7 @@ struct restore_args {
 	const char *until, *as;
 	int64_t generation;
 	struct opt_list groups;
-	bool keep_retention, cluster_wide, append, offsets_only;
+	bool keep_retention, cluster_wide, append, offsets_only, no_transactions;
 };
 
 struct restore {

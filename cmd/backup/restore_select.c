@@ -159,6 +159,12 @@ void restore_note_generations(struct restore *r, struct report_row *row)
 		    job->run->name, older->name.data, row->topic->generation, older->generation,
 		    job_count_text(job, manifest_count_topic(older).record_count, "record"),
 		    job_time_text(job, older->run->time_ms));
+	/* Then only the timestamps of its records have selected it, which producers choose. */
+	if (row->topic->first_seen_ms >= r->until_ms)
+		job_warn(job,
+			 "%s was replaced between two backups, perhaps after the time of --until; "
+			 "choose with --generation",
+			 older->name.data);
 }
 
 /* Whether the selected generation has records for its target, restored by now or not. */

@@ -22,7 +22,7 @@ static void sink_skip_to(struct backup_partition *p, int64_t offset)
 {
 	if (offset <= p->next_offset)
 		return;
-	/* A new partition starts wherever its log does. */
+	/* See sink_due_offset(). */
 	if (p->next_offset >= 0)
 		p->missed_count += offset - p->next_offset;
 	p->next_offset = offset;
@@ -128,6 +128,26 @@ static bool is_unreadable(const struct transfer_topic *topic)
 	return topic->failure != NULL;
 }
 
+/* The offset from which a partition that is new to its generation should be saved. -1: wherever its
+ * log starts, since it may be older than the backup. */
+static int64_t sink_due_offset(const struct backup_sink *s, const struct sink_topic *t,
+			       const struct transfer_part *part)
+{
+	const struct backup_topic *before = manifest_topic_before(t->stored);
+
+	if (!part->is_skipped && part->first_offset == 0)
+		return 0;
+	if (t->change == SINK_NEW)
+		return s->is_newer(s->ctx, t->stored->name) ? 0 : -1;
+	if (t->change == SINK_CONTINUED || t->change == SINK_RECREATED ||
+	    (size_t)part->index >= before->partition_count)
+		return 0;
+	if (part->is_skipped)
+		return -1;
+	/* The previous generation has the earlier offsets of the same log. */
+	return MIN(before->partitions[part->index]->next_offset, part->first_offset);
+}
+
 /* Batches that a failed session wrote are committed records like any other: they are kept, and the
  * next checkpoint covers them. */
 static int sink_resume(void *ctx, struct transfer_topic *topic, struct err *err)
@@ -146,7 +166,8 @@ static int sink_resume(void *ctx, struct transfer_topic *topic, struct err *err)
 		struct backup_partition *p;
 
 		if ((size_t)i == t->stored->partition_count) {
-			manifest_add_partition(&s->writer->store.manifest, t->stored);
+			p = manifest_add_partition(&s->writer->store.manifest, t->stored);
+			p->next_offset = sink_due_offset(s, t, part);
 			s->needs_checkpoint = true;
 		}
 		part->owner = p = t->stored->partitions[i];
@@ -185,17 +206,7 @@ static struct record_digest sink_digest_first(struct backup_sink *s, const struc
 static struct last_record sink_digest_last(struct backup_sink *s, struct backup_partition *p,
 					   const struct batch *batch)
 {
-	struct record_iter it;
-	struct record r = {0};
-	struct err err = {0};
-	bool is_read = relay_open(&s->relay, batch, &it, &err) == 0 && batch->record_count > 0;
-
-	for (int32_t i = 0; is_read && i < batch->record_count; i++)
-		is_read = relay_next(&it, &r, &err) > 0;
-	if (!is_read)
-		return (struct last_record){0};
-
-	const struct last_record last = {r.offset, p->next_offset, record_digest_of(&r)};
+	const struct last_record last = continuity_last_of(&s->relay, batch, p->next_offset);
 
 	if (bucket_is(s->writer->store.env)) {
 		p->last_offset = last.offset;
@@ -220,7 +231,10 @@ static struct last_record sink_last(void *ctx, const struct transfer_part *part)
 	if (p->last_offset >= 0)
 		return (struct last_record){p->last_offset, p->next_offset, p->last};
 	/* The last batch of an open segment may not be in its file yet. */
-	if (p->fd >= 0 || p->next_offset <= part->first_offset)
+	if (p->fd >= 0 || p->record_count == 0)
+		return last;
+	last = (struct last_record){.offset = -1, .next_offset = p->next_offset};
+	if (p->next_offset <= part->first_offset)
 		return last;
 	backup_reader_init(&reader, &s->writer->store);
 	if (backup_reader_last(&reader, p, &batch))

@@ -38,6 +38,9 @@ struct backup_sink {
 	/* Files may be written only for partitions that a checkpoint names, or a killed run would
 	 * leave some that nothing removes. */
 	bool needs_checkpoint;
+	/* Set by the caller: whether the topic is known to be newer than an earlier run. */
+	bool (*is_newer)(void *ctx, struct str name);
+	void *ctx;
 };
 
 /* Borrows the writer, whose manifest has the current run as its last, and the definition that this

@@ -1,5 +1,7 @@
 #include "cmd/backup/source.h"
 
+#include "transfer/relay.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -105,32 +107,32 @@ void backup_source_fini(struct backup_source *s)
 	backup_reader_fini(&s->reader);
 }
 
-/* Two logs that agree in a batch agree in all before it, so the last one of `p` decides. */
-static bool partition_is_continued(struct backup_reader *reader, const struct backup_partition *p,
+/* As in transfer/continuity.h, the last record of `p` decides. */
+static bool partition_is_continued(struct backup_reader *reader, struct relay *relay,
+				   const struct backup_partition *p,
 				   const struct backup_partition *newer)
 {
-	struct batch batch, last = {0};
+	struct last_record last, found;
 	struct err ignored = {0};
+	struct batch batch;
 
-	if (p->segment_count == 0 || newer->segment_count == 0)
+	if (newer->segment_count == 0 || !backup_reader_last(reader, p, &batch))
 		return newer->next_offset >= p->next_offset;
-
-	int64_t offset = p->segments[p->segment_count - 1].base_offset;
-
-	while (backup_reader_read(reader, p, offset, &batch, &ignored) > 0) {
-		last = batch;
-		offset = batch_next_offset(&batch);
-	}
-	if (offset <= MAX(newer->segments[0].base_offset, newer->expired_offset))
+	last = continuity_last_of(relay, &batch, p->next_offset);
+	if (last.offset < MAX(newer->segments[0].base_offset, newer->expired_offset))
 		return true;
-	return backup_reader_read(reader, newer, offset - 1, &batch, &ignored) > 0 &&
-	       batch_next_offset(&batch) == offset && batch.max_timestamp == last.max_timestamp;
+	if (backup_reader_read(reader, newer, last.offset, &batch, &ignored) <= 0)
+		return false;
+	found = continuity_last_of(relay, &batch, p->next_offset);
+	return found.offset == last.offset && found.digest.crc == last.digest.crc &&
+	       found.digest.timestamp == last.digest.timestamp;
 }
 
 bool backup_source_is_continued(const struct store *store, const struct backup_topic *t)
 {
 	const struct backup_topic *newest = manifest_topic(&store->manifest, t->name);
 	struct backup_reader reader;
+	struct relay relay;
 	bool is_continued = true;
 
 	if (newest == t)
@@ -139,9 +141,11 @@ bool backup_source_is_continued(const struct store *store, const struct backup_t
 	    newest->partition_count < t->partition_count)
 		return false;
 	backup_reader_init(&reader, store);
+	relay_init(&relay);
 	for (size_t i = 0; is_continued && i < t->partition_count; i++)
-		is_continued =
-			partition_is_continued(&reader, t->partitions[i], newest->partitions[i]);
+		is_continued = partition_is_continued(&reader, &relay, t->partitions[i],
+						      newest->partitions[i]);
+	relay_fini(&relay);
 	backup_reader_fini(&reader);
 	return is_continued;
 }

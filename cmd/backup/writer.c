@@ -1,6 +1,7 @@
 #include "cmd/backup/writer.h"
 
 #include "backup/bucket.h"
+#include "cmd/backup/expiry.h"
 #include "cmd/backup/sync.h"
 #include "base/calendar.h"
 #include "base/mem.h"
@@ -272,12 +273,23 @@ int backup_writer_inspect(struct backup_writer *w, struct env *env, const char *
 	return writer_load(w, env, dir, false, err);
 }
 
+static void writer_close_files(struct backup_writer *w)
+{
+	struct env *env = w->store.env;
+
+	while (w->open_count > 0) {
+		struct backup_partition *p = w->open[--w->open_count];
+
+		env->ops->close(env, p->fd);
+		p->fd = -1;
+	}
+}
+
 void backup_writer_close(struct backup_writer *w)
 {
 	struct env *env = w->store.env;
 
-	for (size_t i = 0; i < w->open_count; i++)
-		env->ops->close(env, w->open[i]->fd);
+	writer_close_files(w);
 	if (w->lock_fd >= 0)
 		env->ops->close(env, w->lock_fd);
 	free(w->rolled);
@@ -321,19 +333,13 @@ static int sync_segment(const struct store *s, struct backup_partition *p, struc
 /* Syncs and closes all open segments. */
 static int writer_sync_files(struct backup_writer *w, struct err *err)
 {
-	struct env *env = w->store.env;
 	int rc = writer_flush(w, err);
 
 	if (rc == 0)
 		rc = backup_sync_all(&w->store, w->open, w->open_count, w->sync_thread_count,
 				     sync_segment, err);
 	w->unsynced_bytes = 0;
-	while (w->open_count > 0) {
-		struct backup_partition *p = w->open[--w->open_count];
-
-		env->ops->close(env, p->fd);
-		p->fd = -1;
-	}
+	writer_close_files(w);
 	return rc;
 }
 
@@ -500,10 +506,25 @@ static int write_text(struct env *env, char *path, struct str text, bool has_cop
 	return path_result(path, rc, err);
 }
 
+static int write_manifest(const struct store *s, const char *name, bool has_copy, struct err *err)
+{
+	char *path = xasprintf("%s/%s", s->dir, name);
+	struct out text;
+	int rc;
+
+	out_init(&text, BACKUP_TEXT_BYTES_MAX);
+	manifest_write(&s->manifest, &text);
+	if (text.failed)
+		rc = path_result(path, E_TOO_LARGE, err);
+	else
+		rc = write_text(s->env, path, (struct str){(const char *)text.data, text.len},
+				has_copy, err);
+	out_fini(&text);
+	return rc;
+}
+
 static int writer_save(struct backup_writer *w, bool is_complete, struct err *err)
 {
-	struct out text;
-	char *path;
 	int rc = writer_sync_files(w, err);
 
 	if (rc == 0)
@@ -511,16 +532,8 @@ static int writer_save(struct backup_writer *w, bool is_complete, struct err *er
 	if (rc < 0)
 		return rc;
 	manifest_prune_runs(&w->store.manifest);
-	out_init(&text, BACKUP_TEXT_BYTES_MAX);
-	manifest_write(&w->store.manifest, &text);
-	path = xasprintf("%s/%s", w->store.dir, is_complete ? STORE_MANIFEST : STORE_CHECKPOINT);
-	if (text.failed)
-		rc = path_result(path, E_TOO_LARGE, err);
-	else
-		rc = write_text(w->store.env, path, (struct str){(const char *)text.data, text.len},
-				is_complete, err);
-	out_fini(&text);
-	return rc;
+	return write_manifest(&w->store, is_complete ? STORE_MANIFEST : STORE_CHECKPOINT,
+			      is_complete, err);
 }
 
 int backup_writer_checkpoint(struct backup_writer *w, struct err *err)
@@ -589,4 +602,49 @@ int backup_writer_commit(struct backup_writer *w, struct err *err)
 	env->ops->list(env, path, remove_superseded_run, &tidying);
 	free(path);
 	return 0;
+}
+
+/* ---- A full disk ----------------------------------------------------------------------------- */
+
+/* The manifest's copy makes room for replacing the others. Files go when no manifest names them. */
+static int reclaim_files(const struct store *complete, const struct store *latest, struct err *err)
+{
+	char *copy = xasprintf("%s/" STORE_MANIFEST STORE_COPY, complete->dir);
+	int rc, copy_rc;
+
+	if (complete->damage.code == 0)
+		complete->env->ops->unlink(complete->env, copy);
+	free(copy);
+	rc = write_manifest(complete, STORE_MANIFEST, false, err);
+	if (rc == 0 && latest->is_unfinished)
+		rc = write_manifest(latest, STORE_CHECKPOINT, false, err);
+	if (rc == 0)
+		rc = expiry_remove_files(latest, err);
+	copy_rc = write_manifest(complete, STORE_MANIFEST STORE_COPY, false, rc < 0 ? NULL : err);
+	return rc < 0 ? rc : copy_rc;
+}
+
+int backup_writer_reclaim(struct backup_writer *w, struct err *err)
+{
+	const struct store *s = &w->store;
+	struct store complete, latest;
+	int rc = store_open(&complete, s->env, s->dir, err);
+
+	assert(!bucket_is(s->env));
+	if (rc < 0) {
+		store_close(&complete);
+		return rc;
+	}
+	writer_close_files(w);
+	rc = store_open_latest(&latest, s->env, s->dir, err);
+	if (rc == 0)
+		rc = recover_partitions(&latest, true, err);
+	if (rc == 0) {
+		expiry_follow(&complete, &s->manifest);
+		expiry_follow(&latest, &s->manifest);
+		rc = reclaim_files(&complete, &latest, err);
+	}
+	store_close(&latest);
+	store_close(&complete);
+	return rc;
 }

@@ -18,7 +18,7 @@
  * runs must not add one each: they continue a small segment of the last day, if it is readable.
  * Without conditional writes, no segment is written twice.
  *
- * After an error it can only be closed: a failed fsync cannot be retried. One thread. */
+ * After an error the run cannot continue: a failed fsync cannot be retried. One thread. */
 #ifndef KAVKA_CMD_BACKUP_WRITER_H
 #define KAVKA_CMD_BACKUP_WRITER_H
 
@@ -66,5 +66,8 @@ MUST_USE int backup_writer_append(struct backup_writer *w, struct backup_partiti
 				  const struct batch *b, struct err *err);
 MUST_USE int backup_writer_checkpoint(struct backup_writer *w, struct err *err);
 MUST_USE int backup_writer_commit(struct backup_writer *w, struct err *err);
+/* After an error in a directory: frees what has expired from w->store.manifest, without completing
+ * the run. The last complete backup and the checkpoint lose only that. */
+MUST_USE int backup_writer_reclaim(struct backup_writer *w, struct err *err);
 
 #endif

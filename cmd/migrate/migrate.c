@@ -66,6 +66,9 @@ static const struct opt migrate_opts[] = {
 	{"transactional-id", OPT_STRING, AT(transactional_id), .arg = "id",
 	 .help = "The transactional id on the target; defaults to "
 		 "kavka-migrate.SOURCE-CLUSTER-ID."},
+	{"no-transactions", OPT_FLAG, AT(no_transactions),
+	 .help = "Write no transaction markers, which mislead seeks by timestamp; after a failure, "
+		 "the unfinished target topics must be deleted."},
 	OPT_END,
 };
 
@@ -79,7 +82,7 @@ static const struct example migrate_examples[] = {
 
 static const struct opt_group migrate_opt_groups[] = {
 	{"Migration", "to follow verify strict dry-run topic exclude-topic exclude cluster-wide"},
-	{"Target cluster", "to-config to-profile transactional-id checkpoint-ms"},
+	{"Target cluster", "to-config to-profile transactional-id no-transactions checkpoint-ms"},
 	{0},
 };
 
@@ -188,6 +191,14 @@ void migrate_note(struct migrate *m, const char *fmt, ...)
 static void migrate_pass_note(void *ctx, const char *text)
 {
 	migrate_note(ctx, "%s", text);
+}
+
+static void migrate_pass_warning(void *ctx, const char *text)
+{
+	struct migrate *m = ctx;
+
+	progress_hide(&m->progress);
+	cutover_warn(m, "%s", text);
 }
 
 static struct str migrate_select(void *ctx, struct str name, struct arena *arena UNUSED)
@@ -314,11 +325,16 @@ static int migrate_create_transfer(struct migrate *m, struct err *err)
 		.transactional_id = m->transactional_id,
 		.state_topic = m->state_topic,
 		.select = migrate_select,
+		.scope = arena_printf(&m->run->arena, "%.*s\n%s\n%s", STR(source->cluster_id),
+				      args->topic ? args->topic : "",
+				      args->exclude_topic ? args->exclude_topic : ""),
+		.avoids_transactions = args->no_transactions,
 		.awaits_transactions = !args->follow,
 		.follows = args->follow && !args->dry_run,
 		.is_for_verify = args->verify,
 		.commit_ms = args->checkpoint_ms,
 		.note = migrate_pass_note,
+		.warn = migrate_pass_warning,
 		.created = args->follow && !args->dry_run ? report_created_topic : NULL,
 		.failed = args->verify ? NULL : report_failed_topic,
 		.progress = migrate_progress,

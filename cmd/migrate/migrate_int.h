@@ -28,7 +28,7 @@ struct migrate_args {
 	const char *to, *topic, *exclude_topic, *transactional_id;
 	struct opt_list exclude;
 	int64_t checkpoint_ms;
-	bool follow, verify, strict, dry_run, cluster_wide;
+	bool follow, verify, strict, dry_run, cluster_wide, no_transactions;
 };
 
 struct config_difference {

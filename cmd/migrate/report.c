@@ -281,6 +281,8 @@ bool report_migration(struct migrate *m)
 			      transfer_status_name(transfer_topic_status(topics[i])));
 		if (topics[i]->failure)
 			json_out_text(&j, "error", err_message(topics[i]->failure));
+		if (topics[i]->is_unverified)
+			json_out_bool(&j, "unverified", true);
 		if (m->findings)
 			findings_print_json(&j, topics[i], &m->findings[i]);
 		json_out_close(&j, '}');
@@ -341,7 +343,7 @@ static const struct {
 	[VERIFY_CHANGED] = {"changed", ">CHANGED", "of the source is different on the target"},
 };
 
-/* Returns whether the topic is the same on both sides. */
+/* Returns whether both sides have the same records. Another layout is only a warning. */
 static bool report_compared(struct migrate *m, const struct transfer_topic *topic,
 			    const struct verify_result *result,
 			    const struct topic_findings *findings, struct grid *grid)
@@ -367,7 +369,7 @@ static bool report_compared(struct migrate *m, const struct transfer_topic *topi
 		grid_row(grid, cells);
 	if (m->format != OUTPUT_JSON)
 		return is_same;
-	topic_open_json(&j, topic, is_same ? "same" : "different");
+	topic_open_json(&j, topic, is_same && !topic->has_other_layout ? "same" : "different");
 	for (size_t i = 0; i < VERIFY_KIND_COUNT; i++)
 		json_out_int(&j, kinds[i].name, result->counts[i]);
 	json_out_bool(&j, "activeOnSource", result->has_producers);

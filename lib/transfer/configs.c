@@ -22,10 +22,12 @@ static void configs_note_differences(const struct transfer *t, const struct topi
 		const struct transfer_config *theirs = topic_configs_find(source, ours->name);
 		bool matters =
 			topic_config_is_preserved(ours->name) ||
-			str_is(ours->name, TIERING_ENABLE) ||
-			(str_is(ours->name, TIMESTAMP_TYPE) && !topic_config_is_suspended(ours));
+			str_is(ours->name, TIERING_ENABLE) || str_is(ours->name, TIMESTAMP_TYPE) ||
+			(theirs && !theirs->is_inherited && !topic_config_is_local(ours->name) &&
+			 !topic_config_is_for_tiering(ours->name));
 
-		if (matters && theirs && !str_eq(theirs->value, ours->value))
+		if (matters && theirs && !topic_config_is_suspended(ours) &&
+		    !str_eq(theirs->value, ours->value))
 			transfer_note(t,
 				      "%.*s has %.*s=%.*s on the target and %.*s on the source; "
 				      "the configs of existing topics are not changed",

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "client/peek.h"
 #include "transfer/reader.h"
+#include "transfer/relay.h"
 
 #include <inttypes.h>
 
@@ -35,10 +36,27 @@ int continuity_find_truncated(struct client *source, struct truncation_check *ch
 	return rc;
 }
 
+struct last_record continuity_last_of(struct relay *relay, const struct batch *batch,
+				      int64_t next_offset)
+{
+	struct record_iter it;
+	struct record r = {0};
+	struct err err = {0};
+	bool is_read = relay_open(relay, batch, &it, &err) == 0 && batch->record_count > 0;
+
+	for (int32_t i = 0; is_read && i < batch->record_count; i++)
+		is_read = relay_next(&it, &r, &err) > 0;
+	if (!is_read)
+		return (struct last_record){.offset = -1, .next_offset = next_offset};
+	return (struct last_record){r.offset, next_offset, record_digest_of(&r)};
+}
+
 static void probe_visit(struct peek_target *target, const struct batch *b, const struct record *r)
 {
 	struct record_probe *p = target->owner;
 
+	if (b->base_offset < p->end_offset)
+		p->leader_epoch = b->partition_leader_epoch;
 	if (!r) {
 		p->is_displaced |= b->base_offset <= p->offset;
 	} else if (r->offset > p->offset) {
@@ -46,7 +64,6 @@ static void probe_visit(struct peek_target *target, const struct batch *b, const
 	} else {
 		p->is_found = true;
 		p->is_log_append_time = batch_is_log_append_time(b);
-		p->leader_epoch = b->partition_leader_epoch;
 		p->digest = record_digest_of(r);
 	}
 }
@@ -60,11 +77,11 @@ int continuity_probe(struct client *client, struct record_probe *probes, size_t 
 	int rc = 0;
 
 	for (struct record_probe *p = probes; p < probes + count; p++)
-		if (p->offset < p->end_offset)
+		if (p->offset >= 0 && MAX(p->offset, p->log_start_offset) < p->end_offset)
 			peek.targets[peek.count++] = (struct peek_target){
 				.topic = p->topic,
 				.partition = p->partition,
-				.offset = p->offset,
+				.offset = MAX(p->offset, p->log_start_offset),
 				.record_count = MIN(p->end_offset - p->offset, (int64_t)2),
 				.owner = p,
 			};
@@ -76,13 +93,28 @@ int continuity_probe(struct client *client, struct record_probe *probes, size_t 
 	return rc;
 }
 
-bool continuity_has_diverged(const struct record_probe *probe, struct record_digest copied)
+bool continuity_must_retry(const struct record_probe *probe)
 {
-	bool has_other_time = copied.timestamp > 0 && probe->digest.timestamp > 0 &&
-			      probe->digest.timestamp != copied.timestamp;
+	return probe->error == KERR_BROKER_NOT_AVAILABLE ||
+	       probe->error == KERR_LEADER_NOT_AVAILABLE ||
+	       probe->error == KERR_NOT_LEADER_OR_FOLLOWER ||
+	       probe->error == KERR_OFFSET_NOT_AVAILABLE;
+}
 
-	return probe->is_displaced ||
-	       (probe->is_found && (probe->digest.crc != copied.crc || has_other_time));
+enum continuity continuity_judge(const struct record_probe *probe, struct last_record last,
+				 int64_t log_end_offset)
+{
+	bool has_other_time = last.digest.timestamp > 0 && probe->digest.timestamp > 0 &&
+			      probe->digest.timestamp != last.digest.timestamp;
+
+	if (probe->is_displaced ||
+	    (probe->is_found && (probe->digest.crc != last.digest.crc || has_other_time)))
+		return CONTINUITY_DIVERGED;
+	if (probe->is_found || probe->end_offset == 0 ||
+	    probe->end_offset < probe->log_start_offset)
+		return CONTINUITY_INTACT;
+	/* An idle topic that retention has emptied would be reported by every run. */
+	return probe->log_start_offset < log_end_offset ? CONTINUITY_UNKNOWN : CONTINUITY_INTACT;
 }
 
 int64_t continuity_gap(struct resume_point at, int64_t log_start_offset, struct err *why)

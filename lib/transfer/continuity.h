@@ -28,6 +28,18 @@ struct truncation_check {
 MUST_USE int continuity_find_truncated(struct client *source, struct truncation_check *checks,
 				       size_t count, struct err *err);
 
+/* The last record that was copied from a partition. Zeroed: none was. */
+struct last_record {
+	int64_t offset;      /* -1: its copy cannot be read */
+	int64_t next_offset; /* the progress, which may be past markers and aborted records */
+	struct record_digest digest;
+};
+
+struct relay;
+/* The last record of a batch. */
+struct last_record continuity_last_of(struct relay *relay, const struct batch *batch,
+				      int64_t next_offset);
+
 /* After a disk was put back from a snapshot, a log reuses offsets under the same topic id and
  * leader epochs. Only its content tells the two histories apart. */
 struct record_probe {
@@ -35,21 +47,36 @@ struct record_probe {
 	int32_t partition;
 	/* The offsets that had a single committed record, at the first. None: nothing is read. */
 	int64_t offset, end_offset;
+	int64_t log_start_offset;
 
 	/* The results. */
-	int16_t error;     /* a Kafka error */
-	bool is_displaced; /* `offset` is a marker or aborted, or a later one has a record */
-	bool is_found;     /* `offset` has a record, which the rest describes */
+	int32_t leader_epoch; /* the highest among these offsets */
+	int16_t error;        /* a Kafka error */
+	bool is_displaced;    /* `offset` is a marker or aborted, or a later one has a record */
+	bool is_found;        /* `offset` has a record, which the rest describes */
 	bool is_log_append_time;
-	int32_t leader_epoch;
 	struct record_digest digest;
 };
 
 /* Reads all probes together, and waits. */
 MUST_USE int continuity_probe(struct client *client, struct record_probe *probes, size_t count,
 			      struct err *err);
-/* A record that was deleted or compacted away proves nothing. */
-bool continuity_has_diverged(const struct record_probe *probe, struct record_digest copied);
+/* Whether the leader was unavailable, so that the probe is to be repeated. Other errors, such as a
+ * damaged old segment, must not keep new records from being copied. */
+bool continuity_must_retry(const struct record_probe *probe);
+
+enum continuity {
+	CONTINUITY_INTACT, /* or the log's offsets already show a gap or a truncation */
+	CONTINUITY_DIVERGED,
+	CONTINUITY_UNKNOWN, /* the record was deleted or compacted, or cannot be read */
+};
+
+#define CONTINUITY_UNKNOWN_TEXT \
+	"cannot check for a rollback, since the last copied record is no longer available"
+
+/* `probe` has read the offsets of `last`, in a log that ends at `log_end_offset`. */
+enum continuity continuity_judge(const struct record_probe *probe, struct last_record last,
+				 int64_t log_end_offset);
 
 /* The number of offsets that the source deleted before they were copied. If there are any, `why`
  * describes them. */

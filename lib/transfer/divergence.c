@@ -9,8 +9,7 @@
 
 #include <inttypes.h>
 
-/* A partition whose leader is away is checked when it is retried. Other errors, such as a damaged
- * old segment, must not keep new records from being copied. */
+/* A partition whose leader is away is checked when it is retried. */
 static int divergence_probe(struct transfer *t, struct client *client, struct record_probe *probes,
 			    struct err *err)
 {
@@ -19,10 +18,7 @@ static int divergence_probe(struct transfer *t, struct client *client, struct re
 	for (size_t i = 0; rc == 0 && i < t->part_count; i++) {
 		const struct record_probe *p = &probes[i];
 
-		if (p->error != KERR_BROKER_NOT_AVAILABLE &&
-		    p->error != KERR_LEADER_NOT_AVAILABLE &&
-		    p->error != KERR_NOT_LEADER_OR_FOLLOWER &&
-		    p->error != KERR_OFFSET_NOT_AVAILABLE)
+		if (!continuity_must_retry(p))
 			continue;
 		admin_error(err, KERR_LEADER_NOT_AVAILABLE, STR_NULL, "%.*s-%d%s", STR(p->topic),
 			    p->partition, client == t->options.to ? " on the target" : "");
@@ -40,7 +36,8 @@ static int divergence_read_target(struct transfer *t, struct last_record *last, 
 		const struct part *part = t->parts[i];
 		const struct offset_pair end = part->target.state.chunk.end;
 
-		if (!part->pub.is_skipped && end.source > part->pub.first_offset &&
+		if (!part->pub.is_skipped && end.source > 0 &&
+		    part->pub.next_offset > part->pub.first_offset &&
 		    end.target > part->target.start_offset)
 			probes[i] = (struct record_probe){.topic = part->pub.topic->target_name,
 							  .partition = part->pub.index,
@@ -51,10 +48,13 @@ static int divergence_read_target(struct transfer *t, struct last_record *last, 
 	for (size_t i = 0; i < t->part_count; i++) {
 		const struct offset_state *state = &t->parts[i]->target.state;
 
+		if (state->chunk.end.source > 0)
+			last[i] = (struct last_record){.offset = -1,
+						       .next_offset = state->next_offset};
 		if (!probes[i].is_found)
 			continue;
-		last[i] = (struct last_record){state->chunk.end.source - 1, state->next_offset,
-					       probes[i].digest};
+		last[i].offset = state->chunk.end.source - 1;
+		last[i].digest = probes[i].digest;
 		if (probes[i].is_log_append_time)
 			last[i].digest.timestamp = NO_TIMESTAMP;
 	}
@@ -62,19 +62,22 @@ static int divergence_read_target(struct transfer *t, struct last_record *last, 
 	return rc;
 }
 
-static int divergence_found(struct transfer *t, struct part *part, const struct record_probe *probe,
-			    struct err *err)
+static int divergence_handle(struct transfer *t, struct part *part, enum continuity verdict,
+			     struct err *err)
 {
 	struct transfer_part *p = &part->pub;
 
+	if (verdict == CONTINUITY_UNKNOWN && !p->is_skipped && !p->topic->is_unverified) {
+		p->topic->is_unverified = true;
+		transfer_note(t, "%.*s-%d: " CONTINUITY_UNKNOWN_TEXT, STR(p->topic->name),
+			      p->index);
+	}
+	if (verdict != CONTINUITY_DIVERGED)
+		return 0;
 	if (t->options.writer) {
 		p->topic->is_truncated = true;
 		return 0;
 	}
-	/* The reader will find the exact offset by the leader epoch. */
-	if (p->leader_epoch >= 0 && probe->leader_epoch > p->leader_epoch &&
-	    p->next_offset < p->end_offset)
-		return 0;
 	err_set(err, E_OFFSET_RANGE,
 		"%.*s-%d: the records up to offset %" PRId64 " are not those that were copied, so "
 		"a log was rolled back; delete the copy of this topic to start over",
@@ -95,18 +98,22 @@ int divergence_check(struct transfer *t, struct err *err)
 		if (store && !p->is_skipped)
 			last[i] = store->last(store->ctx, p);
 		/* A log that is too short is known to be truncated. */
-		if (last[i].offset >= p->first_offset &&
-		    last[i].next_offset <= t->parts[i]->known_end_offset)
+		if (!p->is_skipped && last[i].next_offset <= t->parts[i]->known_end_offset)
 			probes[i] = (struct record_probe){.topic = p->topic->name,
 							  .partition = p->index,
 							  .offset = last[i].offset,
-							  .end_offset = last[i].next_offset};
+							  .end_offset = last[i].next_offset,
+							  .log_start_offset = p->first_offset};
 	}
 	if (rc == 0)
 		rc = divergence_probe(t, t->options.from, probes, err);
-	for (size_t i = 0; rc == 0 && i < t->part_count; i++)
-		if (continuity_has_diverged(&probes[i], last[i].digest))
-			rc = divergence_found(t, t->parts[i], &probes[i], err);
+	for (size_t i = 0; rc == 0 && i < t->part_count; i++) {
+		struct part *part = t->parts[i];
+		enum continuity verdict =
+			continuity_judge(&probes[i], last[i], part->known_end_offset);
+
+		rc = divergence_handle(t, part, verdict, err);
+	}
 	free(probes);
 	free(last);
 	return rc;

@@ -142,9 +142,11 @@ static bool lookup_in_head(struct lookup *l)
 	int64_t offset = l->source->offset;
 
 	if (offset >= head->end.source) {
+		bool has_marker = head->len > 0 && target->foreign_offset > head->end.target;
+
 		l->window.low = head->end.target;
-		l->window.high = target->is_foreign ? head->end.target + (head->len > 0)
-						    : target->next_offset;
+		l->window.high =
+			target->is_foreign ? head->end.target + has_marker : target->next_offset;
 	} else if (offset >= head->base.source) {
 		l->window = offset_chunk_translate(head, offset);
 	} else if (offset < target->state.floor.source) {

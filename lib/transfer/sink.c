@@ -4,10 +4,14 @@
  * The offset of each record is predicted when it is sent: a transaction's records are consecutive,
  * and one marker follows them. So the mapping is written along with the records, and a transaction
  * is committed only if the acknowledged offsets agree. If they do not, another producer has written
- * to the partition, or a marker was written twice; the next session's check determines which. */
+ * to the partition, or a marker was written twice; the next session's check determines which.
+ *
+ * With options.avoids_transactions, a commit sends the progress after the acknowledgements. */
 #include "transfer/transfer_int.h"
 
+#include "base/clock.h"
 #include "client/admin.h"
+#include "transfer/survey.h"
 #include "transfer/targets.h"
 
 #include <inttypes.h>
@@ -17,6 +21,8 @@
 /* At most this many Metadata responses may lack topics or partitions that were just created. */
 #define SINK_LOOKUPS_MAX 20
 #define STATE_REPLICAS 3
+/* A run that has caught up always writes records that are slightly older than its last marker. */
+#define MARKER_LEAD_MS_MAX 60000
 
 void sink_init(struct sink *s)
 {
@@ -77,6 +83,10 @@ static int sink_take_topic(struct transfer *t, const struct metadata_response_to
 			topic->identity.len);
 	}
 	topic->target_part_count = MAX(topic->target_part_count, m->partitions_count);
+	topic->target_replica_count = INT32_MAX;
+	for (int32_t i = 0; i < m->partitions_count; i++)
+		topic->target_replica_count =
+			MIN(topic->target_replica_count, m->partitions[i].replica_nodes_count);
 	return 0;
 }
 
@@ -237,6 +247,28 @@ static int sink_grown(void *ctx, void *owner, int rc, struct err *err)
 	return topic_fail(ctx, &topic->pub, rc, err);
 }
 
+/* Warns where an existing target differs from the one that the run would create. */
+static void sink_compare_layout(const struct transfer *t, struct topic *topic)
+{
+	bool has_surplus = topic->target_part_count > topic->pub.part_count;
+	bool lacks_replicas = topic->target_replica_count < survey_replica_limit(t, &topic->pub);
+
+	if (has_surplus && !topic->is_surplus_noted)
+		transfer_warn(t,
+			      "%.*s has %d partitions on the target and %d on the source: "
+			      "producers will assign keys differently there",
+			      STR(topic->pub.target_name), topic->target_part_count,
+			      topic->pub.part_count);
+	if (lacks_replicas && !topic->is_factor_noted)
+		transfer_warn(t,
+			      "%.*s has replication factor %d on the target and %d on the source",
+			      STR(topic->pub.target_name), topic->target_replica_count,
+			      topic->pub.replication_factor);
+	topic->is_surplus_noted |= has_surplus;
+	topic->is_factor_noted |= lacks_replicas;
+	topic->pub.has_other_layout = has_surplus || lacks_replicas;
+}
+
 /* Creates the topics and partitions that are missing; a dry run only marks them. */
 static int sink_complete_topics(struct transfer *t, struct arena *arena, struct err *err)
 {
@@ -251,12 +283,8 @@ static int sink_complete_topics(struct transfer *t, struct arena *arena, struct 
 		if (topic_is_skipped(&topic->pub))
 			continue;
 		topic->pub.is_created |= count == 0;
-		if (count > topic->pub.part_count && !topic->is_surplus_noted)
-			transfer_note(t,
-				      "%.*s has %d partitions on the target and %d on the source: "
-				      "producers will assign keys differently there",
-				      STR(topic->pub.target_name), count, topic->pub.part_count);
-		topic->is_surplus_noted |= count > topic->pub.part_count;
+		if (count > 0)
+			sink_compare_layout(t, topic);
 		if (count == 0 || count >= topic->pub.part_count)
 			continue;
 		topic->pub.is_grown |= t->is_dry;
@@ -310,10 +338,14 @@ static void sink_delivered(void *ctx, const struct producer_report *report)
 	target->is_restamped |= report->log_append_time >= 0;
 }
 
-static int sink_begin(struct sink *s, struct err *err)
+static int sink_begin(struct transfer *t, struct err *err)
 {
-	int rc = s->in_transaction ? 0 : producer_begin(s->producer, err);
+	struct sink *s = &t->sink;
+	int rc;
 
+	if (s->in_transaction || t->options.avoids_transactions)
+		return 0;
+	rc = producer_begin(s->producer, err);
 	s->in_transaction = rc == 0;
 	return rc;
 }
@@ -324,7 +356,7 @@ static int sink_end(struct sink *s, struct err *err)
 
 	if (rc == 0 && s->is_misplaced)
 		rc = err_set(err, E_AGAIN, "the target has given records unexpected offsets");
-	if (rc == 0)
+	if (rc == 0 && s->in_transaction)
 		rc = producer_commit(s->producer, err);
 	if (rc < 0)
 		return rc;
@@ -339,7 +371,8 @@ static int sink_configure(struct transfer *t, struct err *err)
 	const char *const pairs[][2] = {
 		{"acks", "all"},
 		{"enable.idempotence", "true"},
-		{"transactional.id", t->options.transactional_id},
+		{t->options.avoids_transactions ? NULL : "transactional.id",
+		 t->options.transactional_id},
 		{client_config_is_set(config, CC_LINGER_MS) ? NULL : "linger.ms", "20"},
 		{client_config_is_set(config, CC_BUFFER_MEMORY) ? NULL : "buffer.memory",
 		 SINK_BUFFER_MEMORY},
@@ -383,7 +416,7 @@ static int sink_claim(struct transfer *t, struct err *err)
 	if (rc == 0)
 		rc = relay_producer_new(&s->producer, t->options.to, sink_delivered, t, err);
 	if (rc == 0)
-		rc = sink_begin(s, err);
+		rc = sink_begin(t, err);
 	if (rc == 0)
 		rc = state_claim(t, err);
 	if (rc == 0)
@@ -402,11 +435,13 @@ int sink_open(struct transfer *t, struct err *err)
 
 	map_fini(&s->by_identity);
 	map_init(&s->by_identity);
-	s->has_state_topic = s->is_misplaced = s->knows_consumers = false;
+	s->has_state_topic = s->has_roster = s->is_misplaced = s->knows_consumers = false;
 	s->written_state_offset = 0;
 	for (size_t i = 0; i < t->topic_count; i++) {
-		topic_of(t->topics[i])->target_part_count = 0;
-		t->topics[i]->is_trimmed = false;
+		struct topic *topic = topic_of(t->topics[i]);
+
+		topic->target_part_count = 0;
+		topic->pub.is_trimmed = topic->has_progress = topic->is_new = false;
 	}
 	rc = sink_look_up(t, true, err);
 	if (rc < 0)
@@ -448,6 +483,27 @@ static int sink_taken(void *ctx, int64_t offset, int32_t count, struct err *err)
 	return rc;
 }
 
+/* A marker has the time of its commit, and ListOffsets finds it like a record. */
+static void sink_check_marker(const struct transfer *t, const struct part *part,
+			      const struct batch *batch)
+{
+	const struct target_part *target = &part->target;
+	struct topic *topic = topic_of(part->pub.topic);
+	bool follows_marker =
+		target->next_offset > MAX(target->state.chunk.end.target, target->start_offset);
+
+	if (!follows_marker || topic->is_marker_noted || t->options.appends ||
+	    batch->max_timestamp < 0 ||
+	    batch->max_timestamp >= target->committed_ms - MARKER_LEAD_MS_MAX)
+		return;
+	topic->is_marker_noted = true;
+	transfer_warn(t,
+		      "%.*s: older records follow the transaction marker of a checkpoint, so other "
+		      "clients' seeks by timestamp will land too early; to avoid that, delete the "
+		      "target topic and use --no-transactions",
+		      STR(topic->pub.target_name));
+}
+
 int sink_write(struct transfer *t, struct part *part, const struct batch *batch, struct err *err)
 {
 	struct writing writing = {t, part};
@@ -458,10 +514,11 @@ int sink_write(struct transfer *t, struct part *part, const struct batch *batch,
 		.taken = sink_taken,
 		.ctx = &writing,
 	};
-	int rc = sink_begin(&t->sink, err);
+	int rc = sink_begin(t, err);
 
 	if (rc < 0)
 		return rc;
+	sink_check_marker(t, part, batch);
 	rc = relay_batch(&t->relay, batch, &to, err);
 	if (rc < 0 && relay_error_blames_topic(err))
 		return topic_abort(t, part->pub.topic, err);
@@ -497,24 +554,35 @@ static int sink_check_written(struct transfer *t, const struct part *part, struc
 	return 0;
 }
 
+static int sink_flush(struct transfer *t, struct err *err)
+{
+	int rc = producer_flush(t->sink.producer, -1, err);
+
+	for (size_t i = 0; rc == 0 && i < t->dirty_count; i++)
+		rc = sink_check_written(t, part_of(t->dirty[i]), err);
+	return rc;
+}
+
 int sink_commit(struct transfer *t, struct err *err)
 {
-	int rc = sink_begin(&t->sink, err);
+	bool is_atomic = !t->options.avoids_transactions;
+	/* Without a transaction, progress cannot be taken back, and nothing fences this run. */
+	int rc = is_atomic ? sink_begin(t, err) : sink_flush(t, err);
 
+	if (rc == 0 && !is_atomic)
+		rc = state_check_claim(t, err);
 	for (size_t i = 0; rc == 0 && i < t->dirty_count; i++)
 		rc = state_save(t, part_of(t->dirty[i]), err);
 	if (rc == 0)
-		rc = producer_flush(t->sink.producer, -1, err);
-	for (size_t i = 0; rc == 0 && i < t->dirty_count; i++)
-		rc = sink_check_written(t, part_of(t->dirty[i]), err);
+		rc = sink_flush(t, err);
 	if (rc == 0)
 		rc = sink_end(&t->sink, err);
 	for (size_t i = 0; rc == 0 && i < t->dirty_count; i++) {
 		struct target_part *target = &part_of(t->dirty[i])->target;
+		bool has_marker = is_atomic && target->written_offset > target->begun_offset;
 
-		/* After the marker. */
-		target->next_offset =
-			target->written_offset + (target->written_offset > target->begun_offset);
+		target->committed_ms = clock_wall_ms();
+		target->next_offset = target->written_offset + has_marker;
 		target->begun_offset = target->written_offset = target->next_offset;
 	}
 	return rc;
@@ -531,13 +599,28 @@ int sink_amend(struct transfer *t, struct err *err)
 	return rc;
 }
 
+int sink_update_roster(struct transfer *t, struct err *err)
+{
+	bool is_outdated = !t->sink.has_roster;
+	int rc;
+
+	for (size_t i = 0; i < t->topic_count; i++)
+		is_outdated |= topic_of(t->topics[i])->is_new && !topic_is_skipped(t->topics[i]);
+	if (!is_outdated)
+		return 0;
+	rc = sink_begin(t, err);
+	if (rc == 0)
+		rc = state_save_roster(t, err);
+	return rc < 0 ? rc : sink_end(&t->sink, err);
+}
+
 int sink_place(struct transfer *t, const struct placement *placements, size_t count,
 	       struct err *err)
 {
 	int rc = t->is_running ? 0 : sink_claim(t, err);
 
 	if (rc == 0)
-		rc = sink_begin(&t->sink, err);
+		rc = sink_begin(t, err);
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		rc = state_place(t, &placements[i], err);
 	if (rc == 0)
@@ -554,7 +637,7 @@ void sink_close(struct transfer *t, bool is_done)
 	/* If these fail, the next session or the transaction's timeout does the same. */
 	if (s->in_transaction)
 		(void)!producer_abort(s->producer, NULL);
-	else if (is_done && s->producer)
+	else if (is_done && s->producer && !t->options.avoids_transactions)
 		(void)!producer_settle(s->producer, NULL);
 	producer_free(s->producer);
 	s->producer = NULL;

@@ -45,6 +45,13 @@ static int sink_foreign(const struct transfer *t, const struct part *part, struc
 
 	if (!part->target.has_committed_tail)
 		return sink_open_transaction(part, err);
+	if (t->options.avoids_transactions && part->target.has_state)
+		return err_set(
+			err, E_EXISTS,
+			"%.*s-%d on the target has records after the last checkpoint, from a "
+			"failed run or from clients; if it is not in use, delete the topic "
+			"there to start over",
+			STR(part->pub.topic->target_name), part->pub.index);
 	return err_set(err, E_EXISTS,
 		       "%.*s-%d on the target has records that do not come from this source; %s, "
 		       "or leave it out",
@@ -154,6 +161,7 @@ static int sink_recall(void *ctx, struct part *part, const struct offset_state *
 	}
 	target->state = *state;
 	target->has_state = true;
+	topic_of(part->pub.topic)->has_progress |= str_is_null(target->other_origin);
 	return 0;
 }
 
@@ -178,6 +186,7 @@ static int sink_inspect_tails(struct transfer *t, struct span *spans, size_t cou
 			continue;
 		target = &((struct part *)r.span->owner)->target;
 		target->is_foreign = target->has_committed_tail = true;
+		target->foreign_offset = r.batch.base_offset;
 		reader_finish(&reader, r.span);
 	}
 	reader_fini(&reader);
@@ -201,10 +210,9 @@ static struct span sink_tail(const struct transfer *t, struct part *part, int64_
 	};
 
 	target->next_offset = target->begun_offset = target->written_offset = high_watermark;
-	target->stable_offset = stable_offset;
+	target->stable_offset = target->foreign_offset = stable_offset;
 	target->is_foreign = stable_offset < high_watermark && !t->is_dry && !t->options.appends;
-	/* A single offset can only be our marker. */
-	if (t->options.appends || (head->len > 0 && stable_offset == head->end.target + 1))
+	if (t->options.appends)
 		tail.offset = stable_offset;
 	return tail;
 }
@@ -224,6 +232,17 @@ static void sink_start_over(const struct transfer *t, struct target_part *target
 	target->needed_number = number;
 	target->needed_floor = start;
 	target->has_state = false;
+}
+
+/* For a partition without progress. If it was created after an earlier run, it is due from offset
+ * 0, so that the offsets before its log start count as lost. */
+static void sink_start_new(const struct transfer *t, struct part *part)
+{
+	const struct topic *topic = topic_of(part->pub.topic);
+
+	sink_start_over(t, &part->target);
+	if (t->options.from && part->pub.first_offset > 0 && (topic->is_new || topic->has_progress))
+		part->pub.next_offset = 0;
 }
 
 /* Whether the stored progress is that of this source, up to this point in time. */
@@ -395,7 +414,7 @@ static int sink_position(struct transfer *t, struct part *part, struct err *err)
 		part->pub.end_offset = MIN(part->pub.end_offset, target->start_offset);
 	}
 	if (!target->has_state) {
-		sink_start_over(t, target);
+		sink_start_new(t, part);
 		return target->is_foreign ? sink_foreign(t, part, err) : 0;
 	}
 	if (!sink_has_part(part))
@@ -408,7 +427,7 @@ static int sink_position(struct transfer *t, struct part *part, struct err *err)
 	if (sink_check_origin(t, part, NULL) < 0) {
 		if (!target_is_empty(target))
 			return sink_check_origin(t, part, err);
-		sink_start_over(t, target);
+		sink_start_new(t, part);
 		return 0;
 	}
 	if (target->next_offset < target->state.chunk.end.target)

@@ -10,15 +10,22 @@
  * the origin, and runs of other origins ignore these chunks.
  *
  * A placement has the key 'G', the partition (int32), the target as in the key of a chunk, '/' and
- * the group; its value is the offset (int64). */
+ * the group; its value is the offset (int64).
+ *
+ * A roster lists the topics that the runs of one scope have seen. Any other was created since, and
+ * began at offset 0. The key is 'T' and the scope; the value is a count (int32) and that many
+ * CRC-32C of origins (int32), in ascending order. */
 #include "transfer/transfer_int.h"
 
+#include "base/mem.h"
 #include "client/admin.h"
 
 #define POLL_MS 1000
 #define CLAIM_TAG 'R'
 #define PLACEMENT_TAG 'G'
 #define PLACEMENT_PREFIX_BYTES 5
+#define ROSTER_TAG 'T'
+#define ROSTER_ENTRY_BYTES 4
 
 struct scan {
 	struct transfer *transfer;
@@ -65,11 +72,35 @@ int state_missing(const struct part *part, struct err *err)
 
 /* ---- Reading --------------------------------------------------------------------------------- */
 
-static bool is_our_claim_key(const struct transfer *t, struct slice key)
+static bool key_is(struct slice key, uint8_t tag, const char *name)
 {
-	return t->options.to && key.len > 0 && key.data[0] == CLAIM_TAG &&
-	       str_is((struct str){(const char *)key.data + 1, key.len - 1},
-		      t->options.transactional_id);
+	return name && key.len > 0 && key.data[0] == tag &&
+	       str_is((struct str){(const char *)key.data + 1, key.len - 1}, name);
+}
+
+static void roster_entry(uint8_t *out, const struct transfer_topic *topic)
+{
+	put_be32(out, crc32c(topic->origin.data, topic->origin.len));
+}
+
+static int roster_order(const void *a, const void *b)
+{
+	return memcmp(a, b, ROSTER_ENTRY_BYTES);
+}
+
+static void scan_roster(struct transfer *t, struct slice value)
+{
+	uint8_t entry[ROSTER_ENTRY_BYTES];
+
+	if (value.len < sizeof(entry) || be32(value.data) >= value.len / sizeof(entry))
+		return;
+	t->sink.has_roster = true;
+	for (size_t i = 0; i < t->topic_count; i++) {
+		roster_entry(entry, t->topics[i]);
+		topic_of(t->topics[i])->is_new =
+			!bsearch(entry, value.data + sizeof(entry), be32(value.data), sizeof(entry),
+				 roster_order);
+	}
 }
 
 /* NULL: it is not in the plan. */
@@ -136,7 +167,9 @@ static int scan_record(void *ctx, const struct record *r, struct err *err)
 	struct part *part;
 	int rc;
 
-	if (is_our_claim_key(scan->transfer, r->key))
+	if (key_is(r->key, ROSTER_TAG, scan->transfer->options.scope))
+		scan_roster(scan->transfer, r->value);
+	if (key_is(r->key, CLAIM_TAG, scan->transfer->options.transactional_id))
 		scan->is_taken_over = r->value.len != sizeof(s->run_id.bytes) ||
 				      memcmp(r->value.data, s->run_id.bytes, r->value.len) != 0;
 	if (scan->visit_placement)
@@ -159,6 +192,7 @@ static int scan_record(void *ctx, const struct record *r, struct err *err)
 	/* Until compaction removes them, the chunks from before a restart are still there. */
 	if (!scan->is_of_source && state.chunk.number < part->target.state.first_number)
 		return 0;
+	part->target.committed_ms = r->timestamp;
 	return scan->visit(scan->ctx, part, &state, origin, err);
 }
 
@@ -212,8 +246,9 @@ static int scan_from(struct scan *scan, int64_t offset, struct err *err)
 	rc = reader_list_offsets(t->options.to, OFFSET_END, true, &end, 1, err);
 	/* Our last commit may not be visible yet: its marker follows, or another transaction. */
 	span.end_offset = MAX(end.offset, t->sink.state_end_offset);
-	/* A claim takes two offsets, with its marker. */
-	if (rc == 0 && span.end_offset - offset >= (scan->visit ? 1 : 2))
+	/* A single offset after our transaction is its marker, and no claim. */
+	if (rc == 0 &&
+	    span.end_offset - offset >= (scan->visit || t->options.avoids_transactions ? 1 : 2))
 		rc = state_read(t->options.to, &span, scan_record, scan, err);
 	if (rc == 0 && scan->is_taken_over && t->sink.has_claimed)
 		return err_set(err, E_EXISTS, "another run has taken over (transactional id %s)",
@@ -346,7 +381,6 @@ static int state_send(struct sink *s, struct err *err)
 	};
 	int rc = producer_send_wait(s->producer, &record, err);
 
-	assert(s->in_transaction);
 	out_reset(&s->key);
 	out_reset(&s->value);
 	return rc;
@@ -359,6 +393,25 @@ int state_claim(struct transfer *t, struct err *err)
 	out_byte(&s->key, CLAIM_TAG);
 	out_text(&s->key, t->options.transactional_id);
 	out_bytes(&s->value, s->run_id.bytes, sizeof(s->run_id.bytes));
+	return state_send(s, err);
+}
+
+int state_save_roster(struct transfer *t, struct err *err)
+{
+	uint8_t(*entries)[ROSTER_ENTRY_BYTES] = xcalloc(t->topic_count + 1, sizeof(*entries));
+	struct sink *s = &t->sink;
+	size_t count = 0;
+
+	/* A new topic stays so until its losses are committed. */
+	for (size_t i = 0; i < t->topic_count; i++)
+		if (!topic_of(t->topics[i])->is_new || !topic_is_skipped(t->topics[i]))
+			roster_entry(entries[++count], t->topics[i]);
+	put_be32(entries[0], (uint32_t)count);
+	qsort(entries + 1, count, sizeof(*entries), roster_order);
+	out_byte(&s->key, ROSTER_TAG);
+	out_text(&s->key, t->options.scope);
+	out_bytes(&s->value, entries, (count + 1) * sizeof(*entries));
+	free(entries);
 	return state_send(s, err);
 }
 

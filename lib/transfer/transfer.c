@@ -222,6 +222,19 @@ void transfer_note(const struct transfer *t, const char *fmt, ...)
 	t->options.note(t->options.ctx, text);
 }
 
+void transfer_warn(const struct transfer *t, const char *fmt, ...)
+{
+	char text[2 * ERR_TEXT_MAX];
+	va_list args;
+
+	if (!t->options.warn)
+		return;
+	va_start(args, fmt);
+	vsnprintf(text, sizeof(text), fmt, args);
+	va_end(args);
+	t->options.warn(t->options.ctx, text);
+}
+
 /* ---- Partitions ------------------------------------------------------------------------------ */
 
 void part_touch(struct transfer *t, struct part *part)
@@ -642,6 +655,8 @@ static int session_move(struct transfer *t, struct err *err)
 	};
 	int rc = session_commit_starts(t, err);
 
+	if (rc == 0 && t->options.scope)
+		rc = sink_update_roster(t, err);
 	if (rc == 0 && t->options.from)
 		rc = cluster_start(t, err);
 	t->is_running = true;

@@ -27,8 +27,8 @@
 #include "client/client.h"
 #include "client/consumer.h"
 #include "client/rights.h"
+#include "transfer/continuity.h"
 #include "wire/batch.h"
-#include "wire/record_digest.h"
 
 #define TRANSFER_STATE_TOPIC "__kavka_transfer"
 
@@ -105,6 +105,8 @@ struct transfer_topic {
 	/* The target lacks the first records that the source has. It holds later ones, so they
 	 * cannot be put back in order. */
 	bool is_trimmed;
+	bool is_unverified;        /* a partition has resumed with CONTINUITY_UNKNOWN */
+	bool has_other_layout;     /* the target has more partitions or fewer replicas */
 	bool is_untiered;          /* the source is tiered, but the target uploads nothing */
 	const struct err *failure; /* why partitions are skipped; NULL: none is */
 	void *owner;               /* as that of a partition */
@@ -135,13 +137,6 @@ struct transfer_reader {
 	 * other, each in order, so one open file is enough; a new session may go back. */
 	int (*read)(void *ctx, struct transfer_part *part, struct batch *out, struct err *err);
 	void *ctx;
-};
-
-/* The last record that was copied from a partition. Zeroed: none is known. */
-struct last_record {
-	int64_t offset;
-	int64_t next_offset; /* the progress, which may be past markers and aborted records */
-	struct record_digest digest;
 };
 
 /* A store as the sink. */
@@ -192,6 +187,12 @@ struct transfer_options {
 	 * all keep their names. A cluster's internal topics and TRANSFER_STATE_TOPIC are never
 	 * offered. Two topics with one target are refused. */
 	struct str (*select)(void *ctx, struct str name, struct arena *arena);
+	/* With `from` and `to`: identifies the source and `select`, so that a later run with the
+	 * same scope can tell which topics are new. May be NULL. */
+	const char *scope;
+	/* With `to`, unless it `appends`: no transactions, and so no markers. The progress follows
+	 * the records, and those that a failed session leaves count as of another origin. */
+	bool avoids_transactions;
 	/* Records with a later timestamp are left out, wherever they are in their partition. A
 	 * target that was begun with another `until_ms` is refused. */
 	bool has_until;
@@ -216,6 +217,8 @@ struct transfer_options {
 
 	/* Any of these may be NULL. One line about something that the user should know: */
 	void (*note)(void *ctx, const char *text);
+	/* The same about a target that will not behave as its source does. */
+	void (*warn)(void *ctx, const char *text);
 	/* The target of a topic has been created, or validated. */
 	void (*created)(void *ctx, const struct transfer_topic *topic);
 	/* A topic has a `failure`: with `follows` when that is new, else at the end of the run.

@@ -40,6 +40,8 @@ struct target_part {
 	bool is_restamped;       /* with LogAppendTime */
 	int64_t start_offset;    /* the log start offset */
 	int64_t stable_offset;   /* the last stable offset when the session began */
+	int64_t foreign_offset;  /* with `is_foreign`: where the other records begin */
+	int64_t committed_ms;    /* when the progress was last committed; 0: never */
 	int64_t next_offset;     /* that our next record will get */
 	int64_t begun_offset;    /* `next_offset` when the transaction began */
 	int64_t written_offset;  /* after the last acknowledged record */
@@ -75,7 +77,10 @@ struct topic {
 	struct uuid target_id;
 	struct str identity; /* in the keys of the state topic */
 	int32_t target_part_count;
-	bool is_gap_noted, is_surplus_noted, is_refill_noted;
+	int32_t target_replica_count;
+	bool has_progress; /* of this source, in any partition */
+	bool is_new;       /* the roster of an earlier run lacks it: see state.c */
+	bool is_gap_noted, is_surplus_noted, is_factor_noted, is_refill_noted, is_marker_noted;
 	struct err *last_failure; /* NULL until it has had one */
 	bool is_failure_reported;
 };
@@ -94,7 +99,7 @@ struct sink {
 	bool has_claimed; /* the state topic has had `run_id` as the last one */
 	int32_t broker_count;
 	struct str cluster_id;
-	bool has_state_topic;
+	bool has_state_topic, has_roster;
 	bool knows_consumers; /* groups_find_switched() has run in this session */
 	struct uuid state_id;
 	/* The offsets after our last committed record in it, and after the last acknowledged
@@ -156,6 +161,7 @@ static inline int64_t transfer_last_timestamp(const struct transfer *t)
 
 /* transfer.c */
 void transfer_note(const struct transfer *t, const char *fmt, ...) PRINTF_LIKE(2, 3);
+void transfer_warn(const struct transfer *t, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Has the next commit include the partition. */
 void part_touch(struct transfer *t, struct part *part);
 
@@ -214,6 +220,8 @@ MUST_USE int sink_write(struct transfer *t, struct part *part, const struct batc
 MUST_USE int sink_commit(struct transfer *t, struct err *err);
 /* The same after the last session, for the progress alone. */
 MUST_USE int sink_amend(struct transfer *t, struct err *err);
+/* Once the new partitions are committed: commits the roster, if it lacks a topic. */
+MUST_USE int sink_update_roster(struct transfer *t, struct err *err);
 /* Commits these in a transaction of their own; from a tick, or after the last session. */
 MUST_USE int sink_place(struct transfer *t, const struct placement *placements, size_t count,
 			struct err *err);
@@ -255,6 +263,7 @@ MUST_USE int state_check_claim(struct transfer *t, struct err *err);
 MUST_USE int state_find_loads(struct transfer *t, struct err *err);
 /* These write into the open transaction. */
 MUST_USE int state_claim(struct transfer *t, struct err *err);
+MUST_USE int state_save_roster(struct transfer *t, struct err *err);
 MUST_USE int state_place(struct transfer *t, const struct placement *placement, struct err *err);
 MUST_USE int state_seal(struct transfer *t, struct part *part, struct err *err);
 /* The head, after deleting the chunks that are no longer needed. */

@@ -214,6 +214,56 @@ delete_topic()
 	[ "$(values "$T")" = "1 2 3 4" ]
 }
 
+@test "backup: --retention frees space on a full disk" {
+	mkdir disk
+	unshare -rm mount -t tmpfs none disk 2>/dev/null || skip "no mount namespaces here"
+	unshare -rm sh -c 'mount -t tmpfs -o size=1m none disk && touch mounted && exec sleep 600' 3>&- &
+	child=$!
+	disown
+	wait_for 60 test -e mounted
+	ln -s "/proc/$child/root$PWD/disk" b
+	printf '%0600000d\n' 5 | k producer "$T"
+	backup
+	trim latest
+	printf '%0600000d\n' 6 | k producer "$T"
+	backup --retention 1d
+	err_has "No space left"
+	grep -q '^gone ' b/manifest
+	[ "$(k cat b | wc -l)" -eq 5 ]
+
+	# Not even the files of a run fit.
+	run ! cp /dev/zero b/filler
+	backup --retention 0s
+	out_has "Removed 5 expired records."
+	rm b/filler
+	backup
+	trim latest
+	printf '%0600000d\n' 7 | k producer "$T"
+	backup --retention 0s
+	expect 0
+	k backup b --verify
+	[ "$(k cat b | tr -d 0)" = 7 ]
+}
+
+@test "restore: --until does not trust record timestamps to choose the generation" {
+	local time_ms
+
+	backup --json
+	time_ms=$(jq '.backupTimeMs + 1' <<<"$output")
+	delete_topic "$T"
+	new_topic "$T"
+	echo late | k producer "$T" --timestamp $((time_ms - 1))
+	backup
+	restore --topic "$T" --as a.%t --until "$time_ms" --quiet
+	expect 7
+	err_has "choose with --generation"
+	[ "$(values "a.$T")" = late ]
+	restore --topic "$T" --as b.%t --until "$time_ms" --generation 1
+	expect 0
+	restore --topic "$T" --as c.%t --until 2100-01-01
+	expect 0
+}
+
 @test "restore: reports records that expired from the backup since the last restore" {
 	backup
 	restore --as "old.$T"

@@ -827,7 +827,7 @@ begin_offset()
 	grep -q 'has lost its records from offset 1 on' shorter
 	[ "$(jq .changed same)" -eq 3 ]
 	[ "$status" -eq 1 ]
-	[[ "$output" == *"has lost its records from offset 0 on"* ]]
+	[[ "$output" == *"the records up to offset 2 are not those that were copied"* ]]
 	[ "$(records to | wc -l)" -eq 3 ]
 }
 

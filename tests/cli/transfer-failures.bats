@@ -242,3 +242,12 @@ commit_count()
 	[ "$(outcomes)" = "failed ok" ]
 	has b "$T-good" "1 2 3"
 }
+
+@test "restore: warns of an existing target with fewer replicas" {
+	BROKER=$(start_lab)
+	create a "$T" --replication-factor 2
+	a topics create "old.$T" -p 1 --replication-factor 1 --wait
+	a backup backup --topic "$T"
+	run -0 a restore backup --as old.%t --quiet
+	out_has "old.$T has replication factor 1 on the target and 2 on the source"
+}
