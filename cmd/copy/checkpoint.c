@@ -6,7 +6,8 @@
  * without a stamp was set by release 6ca9c02 or by a reset of the group. It counts if the target
  * has ever had records, since an empty one cannot hold the records before that offset. An offset
  * beyond the end of its partition never counts: the log was truncated at an unknown point. Any
- * other is committed with its leader epoch, by which the consumer detects a truncation (KIP-320).
+ * other is committed with its leader epoch, by which the consumer detects a truncation (KIP-320),
+ * and with its last record, which reveals a rollback within one epoch (history.c).
  *
  * `migrate` and `restore` translate the offsets of groups and keep their metadata. Such an offset
  * has the stamp of another source, and no leader epoch. It counts if the target is the same, or has
@@ -257,7 +258,7 @@ static void fetch_prepare(struct call *call, int16_t version)
 }
 
 /* Gives the group's offsets in *out, in any order; `error` where one is not known yet: with
- * `is_stable`, while a transaction that commits it is undecided. */
+ * `is_stable`, while a transaction that commits it is undecided. Sets `committed_last`. */
 static int checkpoint_fetch(struct copying *c, struct str group, bool is_stable,
 			    const struct position *wanted, size_t *count, struct arena *arena,
 			    struct position **out, struct err *err)
@@ -285,6 +286,16 @@ static int checkpoint_fetch(struct copying *c, struct str group, bool is_stable,
 			code = (*out)[i].error;
 	if (code)
 		return admin_error(err, code, STR_NULL, "offsets of group %.*s", STR(group));
+	for (size_t i = 0; rc == 0 && i < *count; i++) {
+		struct position *at = &(*out)[i];
+		struct copy_part *part = plan_part(c, at->topic, at->partition);
+		struct last_record last = history_parse(at);
+
+		if (part)
+			part->committed_last = stamp_layout(part->topic, at->metadata) >= 0
+						       ? last
+						       : (struct last_record){0};
+	}
 	return rc;
 }
 
@@ -580,6 +591,13 @@ static int64_t part_resume_offset(struct copying *c, struct copy_part *part,
 
 	if (part->must_seek || at->offset < 0)
 		return part->start_offset;
+	if (part->is_truncated && at->offset <= part->listed.high_watermark) {
+		copying_note(c,
+			     "%.*s-%d was rolled back, and has other records before offset %" PRId64
+			     ": starting over, which may repeat records in %.*s",
+			     STR(t->name), part->index, at->offset, STR(t->target->name));
+		return part->listed.log_start_offset;
+	}
 	if (part->is_truncated) {
 		copying_note(c,
 			     "%.*s-%d ends at offset %" PRId64
@@ -675,10 +693,10 @@ static void part_position(struct copying *c, struct copy_part *part, const struc
 	struct copy_topic *t = part->topic;
 	int64_t offset = part_begin_offset(c, part, at);
 	int layout = stamp_layout(t, at->metadata);
-	int32_t leader_epoch = -1;
+	bool resumes = layout >= 0 && offset == at->offset && !part->must_seek;
+	int32_t leader_epoch = resumes ? at->leader_epoch : -1;
 
-	if (layout >= 0 && offset == at->offset && !part->must_seek)
-		leader_epoch = at->leader_epoch;
+	history_set(c, part, resumes ? part->committed_last : (struct last_record){0});
 	part->is_positioned = true;
 	reader_resume(&c->reader, part->span, offset, leader_epoch);
 	t->layout = (enum copy_layout)MAX((int)t->layout, layout);
@@ -835,13 +853,14 @@ int checkpoint_write(struct copying *c, struct err *err)
 	arena_init(&arena);
 	for (size_t i = 0; i < c->dirty_count; i++) {
 		const struct copy_topic *t = c->dirty[i]->topic;
+		const char *last = history_format(c, c->dirty[i], &arena);
 
 		at[i] = (struct position){
 			.topic = t->name,
 			.partition = c->dirty[i]->index,
 			.offset = c->dirty[i]->next_offset,
 			.leader_epoch = c->dirty[i]->next_epoch,
-			.metadata = str_of(arena_printf(&arena, "%.*s%s", STR(t->stamp),
+			.metadata = str_of(arena_printf(&arena, "%s%.*s%s", last, STR(t->stamp),
 							layout_suffixes[t->layout])),
 		};
 	}
@@ -880,6 +899,8 @@ void checkpoint_finish(struct copying *c, enum commit_outcome outcome)
 			part->doubt_offset = part->next_offset;
 			part->doubt_count = part->taken_count;
 		}
+		if (outcome != COMMIT_DONE)
+			history_set(c, part, (struct last_record){0});
 		part->is_dirty = false;
 		part->taken_count = 0;
 	}

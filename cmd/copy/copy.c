@@ -274,6 +274,8 @@ static void copy_print_json(void *ctx, const struct copy_result *r)
 	json_out_str(&j, "to", r->to);
 	json_out_int(&j, "records", r->copied_count);
 	json_out_bool(&j, "created", r->is_created);
+	if (r->is_unverified)
+		json_out_bool(&j, "unverified", true);
 	json_out_str(&j, "group", r->group);
 	if (copy_transforms(ctx))
 		json_out_int(&j, "written", r->written_count);

@@ -5,6 +5,7 @@
  *	plan.c		which topics are copied to which, from where to where
  *	targets.c	the configs of new target topics, and checks of existing ones
  *	checkpoint.c	the committed offsets: reading, validating and writing them
+ *	history.c	source logs that were rolled back
  *	outcome.c	topics that fail or stay incomplete while the others go on
  *	origin.c	routing dead letters to the topics that their headers name
  *	originals.c	fetching the records that the dead letters of share groups refer to
@@ -18,6 +19,7 @@
 #include "client/peek.h"
 #include "format/grep.h"
 #include "format/json_record.h"
+#include "transfer/continuity.h"
 #include "transfer/dead_letter.h"
 #include "transfer/planner.h"
 #include "transfer/reader.h"
@@ -72,7 +74,7 @@ struct copy_part {
 	int64_t doubt_offset, doubt_count;
 	int64_t refused_end_offset; /* see outcome.c */
 	size_t suspect_len_min;     /* smaller records below that offset are not suspect */
-	bool is_truncated;          /* below its committed offset, as of plan_update_ends() */
+	bool is_truncated;          /* or rolled back, as of plan_update_ends() */
 	bool is_skipped;
 
 	/* of the session */
@@ -85,6 +87,11 @@ struct copy_part {
 	int32_t next_epoch;     /* leader epoch of the offset before it, or a later one; -1 */
 	int64_t taken_count;    /* records sent since the last commit */
 	int64_t scanned_offset; /* where the last look-ahead ended: see origin.c */
+
+	/* see history.c */
+	struct last_record committed_last; /* of the offset that was last fetched */
+	struct last_record last;           /* before `next_offset`, unless `held` has it */
+	struct batch held;                 /* owns its data; only while the partition is dirty */
 };
 
 struct copy_topic {
@@ -101,6 +108,7 @@ struct copy_topic {
 	bool is_model;           /* this run has derived the configs of a shared target from it */
 	bool is_compared;        /* its configs with those of the target */
 	bool is_lineage_checked; /* see part_check_restored() */
+	bool is_unverified;      /* see history.c */
 	bool is_restart_noted, is_adoption_noted, is_gap_noted, is_growth_noted, is_seek_noted;
 	int64_t copied_count;
 	struct copy_route *routes;
@@ -146,6 +154,10 @@ struct copying {
 	int64_t written_count; /* committed `printed_count` */
 	int64_t doubt_count;   /* the same, of the last commit whose outcome is unknown */
 	int64_t due_ns;        /* of the next record under options.rate; monotonic */
+
+	/* see history.c */
+	struct relay history_relay; /* a commit may come while `relay` has a batch open */
+	size_t held_bytes;
 
 	/* see origin.c */
 	struct copy_target *fallback;
@@ -260,6 +272,18 @@ MUST_USE int checkpoint_write(struct copying *c, struct err *err);
 enum commit_outcome { COMMIT_DONE, COMMIT_FAILED, COMMIT_UNKNOWN };
 /* Nothing is dirty afterwards. */
 void checkpoint_finish(struct copying *c, enum commit_outcome outcome);
+
+/* history.c */
+/* These note the last record that was read. */
+void history_set(struct copying *c, struct copy_part *part, struct last_record last);
+void history_take_batch(struct copying *c, struct copy_part *part, const struct batch *batch);
+/* The start of the metadata for `next_offset`; may be empty. */
+const char *history_format(struct copying *c, struct copy_part *part, struct arena *arena);
+/* Removes that from at->metadata. */
+struct last_record history_parse(struct position *at);
+/* Sets `is_truncated` of the partitions that have other records before these offsets. */
+MUST_USE int history_check(struct copying *c, const struct position *offsets, size_t count,
+			   struct err *err);
 
 /* outcome.c */
 void outcome_warn(struct copying *c, struct copy_topic *t, enum copy_outcome outcome,

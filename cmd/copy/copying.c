@@ -82,6 +82,7 @@ int copying_new(struct copying **out, const struct copy_options *options,
 	out_init(&c->input, SIZE_MAX / 2);
 	json_reader_init(&c->json);
 	relay_init(&c->relay);
+	relay_init(&c->history_relay);
 	origin_init(c);
 	c->retry.is_endless = options->follows && !options->is_dry;
 	checkpoint_init(c);
@@ -112,6 +113,7 @@ void copying_free(struct copying *c)
 	plan_fini(c);
 	json_reader_fini(&c->json);
 	relay_fini(&c->relay);
+	relay_fini(&c->history_relay);
 	origin_fini(c);
 	out_fini(&c->input);
 	arena_fini(&c->session_arena);
@@ -227,6 +229,7 @@ void copying_each_topic(const struct copying *c,
 			.outcome = topic_outcome(c, t),
 			.error = t->failure.code ? err_message(&t->failure) : t->warning,
 			.is_created = t->target->is_created,
+			.is_unverified = t->is_unverified,
 			.copied_count = t->copied_count,
 			.written_count = c->written_count,
 		};
@@ -585,6 +588,10 @@ static int copy_records(struct copying *c, struct copy_part *part, const struct 
 			rc = copy_record(c, part, &b->batch, &r, err);
 		if (rc != 0)
 			return MIN(rc, 0);
+		if (r.offset < part->end_offset)
+			history_set(
+				c, part,
+				(struct last_record){r.offset, r.offset + 1, record_digest_of(&r)});
 		checkpoint_advance(c, part, MIN(r.offset + 1, part->end_offset), b->leader_epoch);
 		if (++c->record_count >= c->options.transaction_records || is_suspect ||
 		    (copy_may_be_slow(c) && clock_mono_ms() >= c->commit_ms)) {
@@ -636,6 +643,7 @@ static int copy_whole(struct copying *c, struct copy_part *part, const struct re
 	c->taken_count += batch->record_count;
 	c->printed_count += batch->record_count;
 	c->record_count += batch->record_count;
+	history_take_batch(c, part, batch);
 	checkpoint_advance(c, part, b->end_offset, b->leader_epoch);
 	return c->record_count >= c->options.transaction_records ? copying_commit(c, err) : 0;
 }
@@ -648,6 +656,8 @@ static int copy_batch(struct copying *c, const struct reading *b, struct err *er
 	int rc = 0;
 
 	assert(part->is_positioned);
+	if (b->rewound_count > 0)
+		history_set(c, part, (struct last_record){0});
 	checkpoint_note_gap(c, part, b->first_offset, b->first_offset + b->deleted_count);
 	if (b->batch.record_count > 0 && copying_may_take(c, part))
 		rc = copy_takes_whole(c, part, b) ? copy_whole(c, part, b, err)

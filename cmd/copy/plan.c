@@ -686,6 +686,8 @@ int plan_update_ends(struct copying *c, const struct position *offsets, size_t c
 		c->is_outdated |= checks[i].end_offset < part->listed.last_stable_offset;
 	}
 	free(checks);
+	if (rc == 0)
+		rc = history_check(c, offsets, count, err);
 	if (rc == 0 && c->options.until.kind == PLACE_TIME && !c->is_until_future)
 		rc = plan_resume_end_time(c, offsets, count, err);
 	return rc;

@@ -238,6 +238,7 @@ delete()
 	for kind in intact marker time value; do
 		create a "$T-$kind"
 	done
+	a copy "$T-time" "$T.single" --to "$OTHER"
 	"$broker" stop a
 	cp -a a/data snapshot
 	"$broker" restart a
@@ -246,7 +247,11 @@ delete()
 	printf '%0100000d\n' 4 | a producer "$T-value" --timestamp "$time_ms"
 	a backup backup
 	migrate
+	a copy "$T-(intact|marker|time)" '%t.whole' --to "$OTHER"
+	a copy "$T-time" "$T.single" --to "$OTHER" --rate 1000
 	"$broker" stop a
+	# As if the offsets of the copies were on another broker.
+	cp -a a/data/__consumer_offsets-* snapshot
 	rm -r a/data
 	mv snapshot a/data
 	"$broker" restart a
@@ -256,11 +261,115 @@ delete()
 	add a "$T-value" 6 7 --timestamp "$time_ms"
 	for option in --dry-run ""; do
 		run -0 --separate-stderr a backup backup --json $option
-		[ "$(jq -r '.status // empty' <<<"$output" | xargs)" = "continued truncated truncated truncated" ] ||
+		[ "$(jq -r 'select(.topic).status' <<<"$output" | xargs)" = "continued truncated truncated truncated" ] ||
 			{ show; false; }
 	done
 	[ "$("$KAVKA_BIN" cat backup -t "$T-value" | xargs)" = "1 2 3 6 7" ]
 	run -7 --separate-stderr migrate --json
 	[ "$(outcomes)" = "ok failed failed failed" ] || { show; false; }
 	err_has "$T-value-0: the records up to offset 3 are not those that were copied"
+	run -0 a copy "$T-(intact|marker|time)" '%t.whole' --to "$OTHER"
+	out_has "$T-time-0 was rolled back"
+	has b "$T-intact.whole" "1 2 3 4"
+	has b "$T-marker.whole" "1 1 2 2 3 3 4 5 6"
+	for _ in 1 2; do
+		a copy "$T-time" "$T.single" --to "$OTHER" --rate 1000
+		has b "$T.single" "1 1 2 2 3 3 4 4"
+	done
+}
+
+@test "transfer: a run reports that it cannot compare the last copied record" {
+	local job jobs=("a backup backup --topic $T" migrate "a copy $T to-$T")
+
+	create a "$T"
+	for job in "${jobs[@]}"; do
+		$job
+	done
+	empty a "$T"
+	for job in "${jobs[@]}"; do
+		run -0 $job
+		[[ $output != *rollback* ]]
+	done
+	add a "$T" 4 4
+	for job in "${jobs[@]}"; do
+		run -0 $job --output json
+		out_has "$T-0: cannot check for a rollback"
+		out_has '"unverified":true'
+		run -0 $job
+		[[ $output != *rollback* ]]
+	done
+}
+
+@test "transfer: deletions are reported once in a log that is newer than the last run" {
+	local name backup=(a backup backup --exclude-topic "$T-other" --json --topic)
+
+	for name in "$T-again" "$T-grown" "$T-old" "later-$T"; do
+		create a "$name"
+		a delete-records --topic "$name:0" --before 1
+	done
+	"${backup[@]}" "$T.*"
+	migrate
+	delete "$T-again"
+	BROKER=$OTHER delete "$T-again"
+	create a "$T-again"
+	create a "$T-new"
+	a topics alter "$T-grown" --partitions 2 --wait
+	add a "$T-grown" 1 3 --partition 1
+	for name in "$T-again:0" "$T-grown:1" "$T-new:0"; do
+		a delete-records --topic "$name" --before 2
+	done
+	run -7 --separate-stderr "${backup[@]}" "$T.*"
+	[ "$(jq .missedOffsets <<<"$output" | xargs)" = "2 2 2 0" ]
+	run -7 migrate
+	out_has "the source deleted 6 offsets"
+	migrate
+
+	# A topic that is merely selected for the first time has lost nothing.
+	"${backup[@]}" ".*$T.*"
+	a migrate --to "$OTHER" --topic ".*$T.*"
+}
+
+@test "transfer: a target with more partitions is a warning, which fails only --strict" {
+	create a "$T" --config segment.ms=3600000
+	b topics create "$T" "old.$T" -p 2 --wait
+	run -0 migrate
+	out_has "and 3600000 on the source"
+	b configs alter "$T" --add-config segment.ms=3600000
+	run -0 --separate-stderr migrate --verify --json --quiet
+	err_has "$T has 2 partitions on the target and 1 on the source"
+	[ "$(jq -r .status <<<"$output")" = different ]
+	run -1 migrate --verify --strict
+	a backup backup --topic "$T"
+	run -0 b restore backup --as old.%t --quiet
+	out_has "old.$T has 2 partitions on the target"
+}
+
+@test "transfer: markers between old records are reported, and --no-transactions writes none" {
+	local time_ms=$(((EPOCHSECONDS - 3600) * 1000)) number name
+
+	a topics create "$T" -p 1 --wait
+	for number in 1 2; do
+		add a "$T" "$number" "$number" --timestamp $((time_ms + number))
+		a backup backup --topic "$T"
+		b restore backup --as marked.%t --quiet 2>"marked-$number"
+		b restore backup --as plain.%t --no-transactions --quiet 2>>plain
+		migrate --no-transactions --quiet 2>>plain
+	done
+	[ -z "$(cat marked-1 plain)" ]
+	grep -q "seeks by timestamp will land too early" marked-2
+	for name in "$T" "plain.$T"; do
+		has b "$name" "1 2"
+		[ "$(b offsets --topic "$name" --json | jq .offset)" = 2 ]
+	done
+	migrate --verify
+
+	# A record after the last checkpoint is not taken for a marker.
+	add b "$T" 3 3
+	a groups --reset-offsets --group "$T" --topic "$T" --to-latest --execute
+	migrate --no-transactions
+	[ "$(b consumer --topic "$T" --group "$T" -e -q)" = 3 ]
+	add a "$T" 3 3
+	run -1 migrate --no-transactions
+	out_has "has records after the last checkpoint"
+	has b "$T" "1 2 3"
 }

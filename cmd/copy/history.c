@@ -1,0 +1,128 @@
+/* Recognizes a source log that was rolled back, by the last record that was read from it
+ * (transfer/continuity.h). The metadata of a committed offset describes that record:
+ *
+ *	last=COMMITTED-OFFSET,RECORD-OFFSET,TIMESTAMP,CRC STAMP
+ *
+ * It precedes the stamp because release 0.5.0 continues at an offset without a stamp, but starts
+ * over at one with an unknown suffix. */
+#include "cmd/copy/copy_int.h"
+
+#include "base/mem.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define PREFIX "last="
+#define FIELDS_LEN_MAX 96
+/* Whole batches pass without being decompressed, so only a partition's last one before a commit is
+ * decoded. This much memory holds them until then. */
+#define HELD_BYTES_MAX ((size_t)8 << 20)
+
+void history_set(struct copying *c, struct copy_part *part, struct last_record last)
+{
+	if (part->held.data) {
+		c->held_bytes -= part->held.size_bytes;
+		free((void *)part->held.data);
+		part->held.data = NULL;
+	}
+	part->last = last;
+}
+
+void history_take_batch(struct copying *c, struct copy_part *part, const struct batch *batch)
+{
+	history_set(c, part, (struct last_record){0});
+	if (c->held_bytes + batch->size_bytes > HELD_BYTES_MAX) {
+		part->last = continuity_last_of(&c->history_relay, batch, batch_next_offset(batch));
+		return;
+	}
+	part->held = *batch;
+	part->held.data = memcpy(xmalloc(batch->size_bytes), batch->data, batch->size_bytes);
+	c->held_bytes += batch->size_bytes;
+}
+
+const char *history_format(struct copying *c, struct copy_part *part, struct arena *arena)
+{
+	const struct last_record *last = &part->last;
+
+	if (part->held.data)
+		history_set(c, part,
+			    continuity_last_of(&c->history_relay, &part->held, part->next_offset));
+	if (last->next_offset == 0 || last->offset >= part->next_offset)
+		return "";
+	return arena_printf(arena, PREFIX "%" PRId64 ",%" PRId64 ",%" PRId64 ",%" PRIu32 " ",
+			    part->next_offset, last->offset, last->digest.timestamp,
+			    last->digest.crc);
+}
+
+struct last_record history_parse(struct position *at)
+{
+	char text[FIELDS_LEN_MAX] = "", *next = text + strlen(PREFIX);
+	int64_t fields[4];
+
+	if (at->metadata.len > 0)
+		snprintf(text, sizeof(text), "%.*s", STR(at->metadata));
+	if (strncmp(text, PREFIX, strlen(PREFIX)) != 0)
+		return (struct last_record){0};
+	for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
+		fields[i] = strtoll(next, &next, 10);
+		if (*next++ != (i + 1 < ARRAY_LEN(fields) ? ',' : ' '))
+			return (struct last_record){0};
+	}
+	at->metadata.data += next - text;
+	at->metadata.len -= (size_t)(next - text);
+	/* A restore moves an offset, but keeps its metadata. */
+	if (fields[0] != at->offset)
+		return (struct last_record){0};
+	return (struct last_record){fields[1], fields[0], {fields[2], (uint32_t)fields[3]}};
+}
+
+static int history_judge(struct copying *c, const struct position *at,
+			 const struct record_probe *probe, struct err *err)
+{
+	struct copy_part *part = plan_part(c, at->topic, at->partition);
+	enum continuity verdict =
+		continuity_judge(probe, part->committed_last, part->listed.high_watermark);
+	/* Then the consumer continues where that epoch begins, as is right after an unclean
+	 * election. But no record from before that offset is known to compare. */
+	bool has_later_epoch = at->leader_epoch >= 0 && probe->leader_epoch > at->leader_epoch;
+
+	if (continuity_must_retry(probe))
+		return planner_part_error(at->topic, at->partition, KERR_LEADER_NOT_AVAILABLE, err);
+	if (verdict == CONTINUITY_DIVERGED && has_later_epoch)
+		verdict = CONTINUITY_UNKNOWN;
+	if (verdict == CONTINUITY_UNKNOWN && !part->topic->is_unverified) {
+		part->topic->is_unverified = true;
+		copying_note(c, "%.*s-%d: " CONTINUITY_UNKNOWN_TEXT, STR(at->topic), at->partition);
+	}
+	part->is_truncated = verdict == CONTINUITY_DIVERGED;
+	return 0;
+}
+
+int history_check(struct copying *c, const struct position *offsets, size_t count, struct err *err)
+{
+	struct record_probe *probes = xcalloc(count + 1, sizeof(*probes));
+	int rc;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct position *at = &offsets[i];
+		const struct copy_part *part = plan_part(c, at->topic, at->partition);
+
+		if (!part || part->is_skipped || !checkpoint_resumes_at(c, part, at))
+			continue;
+		/* Another member's partition matters only once it seems to be done. */
+		if (part->is_assigned || c->options.is_dry || at->offset >= part->end_offset)
+			probes[i] = (struct record_probe){
+				.topic = at->topic,
+				.partition = at->partition,
+				.offset = part->committed_last.offset,
+				.end_offset = part->committed_last.next_offset,
+				.log_start_offset = part->listed.log_start_offset,
+			};
+	}
+	rc = continuity_probe(c->source.client, probes, count, err);
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		if (probes[i].end_offset > 0)
+			rc = history_judge(c, &offsets[i], &probes[i], err);
+	free(probes);
+	return rc;
+}
