@@ -1,5 +1,5 @@
 /* The state that a run stores besides records and the cluster's definition: the offsets of consumer
- * groups, and the defaults that topics inherit from the brokers. docs/backup.md specifies the
+ * groups, and the defaults that topics inherit from the brokers. lib/backup/README.md specifies the
  * file. */
 #ifndef KAVKA_CMD_BACKUP_STATE_H
 #define KAVKA_CMD_BACKUP_STATE_H

@@ -1,5 +1,5 @@
 /* The manifest of a backup: its topics, and the size and checksum of every file. No I/O.
- * docs/backup.md specifies the format.
+ * README.md specifies the format.
  *
  * A manifest holds no paths. They are derived from numbers and from topic names, which are checked
  * when they are added or parsed. */
