@@ -514,6 +514,7 @@ static int elect_run(struct run *run, void *data)
 		e.items[0] = (struct elect_item){str_of(args->topic), (int32_t)args->partition};
 		e.count = 1;
 	}
+	args->cluster.zookeeper_route = ZOOKEEPER_TO_CONTROLLER_WITH_BROKERS;
 	if (rc == 0)
 		rc = connect_admin(&connection, &args->cluster, &err);
 	if (rc == 0 && e.is_unclean)

@@ -63,8 +63,9 @@ bool config_is_inherited(enum config_key key)
 	}
 	/* The defaults of topic configs, with which it validates topics and elects leaders. */
 	for (size_t i = 0; i < count; i++)
-		if (topic_defs[i].synonyms && topic_defs[i].synonyms[0] == (int)key)
-			return true;
+		for (const int *k = topic_defs[i].synonyms; k && *k >= 0; k++)
+			if (*k == (int)key)
+				return true;
 	return false;
 }
 

@@ -448,13 +448,11 @@ static void changes_add_inherited(struct changes *c, const struct config *config
 	const struct config_def *defs = config_defs(CONFIG_RESOURCE_BROKER, &def_count);
 
 	for (enum config_key key = 0; key < CONFIG_COUNT; key++) {
-		if (!config_is_inherited(key))
-			continue;
+		const char *name = defs[key].name;
 
-		bool is_set = config_source_of(config, key) != CONFIG_SOURCE_DEFAULT;
-
-		changes_add(c, arena_printf(a, CONFIG_INHERITED_PREFIX "%s", defs[key].name),
-			    is_set ? config_str(config, key) : NULL);
+		if (config_is_inherited(key))
+			changes_add(c, arena_printf(a, CONFIG_INHERITED_PREFIX "%s", name),
+				    config_text(config, name));
 	}
 }
 

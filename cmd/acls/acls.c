@@ -1,5 +1,6 @@
 /* acls: list, add and remove access control lists (kafka-acls). */
 #include "cmd/acls/acls_int.h"
+#include "cmd/cli/connect_zookeeper.h"
 #include "cmd/cli/confirm.h"
 #include "cmd/cli/kafka_error.h"
 
@@ -22,6 +23,7 @@ static const struct opt acls_opts[] = {
 	OPTS_CLUSTER,
 	OPTS_ADMIN,
 	OPTS_OUTPUT,
+	OPTS_ZOOKEEPER_TLS,
 	{"bootstrap-controller", OPT_STRING, AT(cluster.bootstrap_controller),
 	 .arg = "controller to connect to",
 	 .help = "Bootstrap controllers (host:port) to connect to instead of brokers."},
@@ -172,7 +174,7 @@ static int take_authorizer(struct acls_args *args, struct err *err)
 		args->cluster.zookeeper = pair + strlen(key);
 	}
 	args->cluster.zookeeper_route = ZOOKEEPER_TO_CONTROLLER;
-	return 0;
+	return connect_zookeeper_check_tls(args->zookeeper_tls_file, err);
 }
 
 static int check_servers(const struct run *run, const struct acls_args *args, struct err *err)
@@ -573,15 +575,16 @@ static void print_question(const struct wanted *w)
 		   RESOURCE_ARGS(&w->resource));
 }
 
-/* 1: yes, 0: no. */
-static int remove_ask(const struct wanted *w, struct err *err)
+/* 1: yes, 0: no. Kafka's ZooKeeper-based tool also took a "y" from a pipe. */
+static int remove_ask(const struct acls_args *args, const struct wanted *w, struct err *err)
 {
 	print_question(w);
-	if (!isatty(STDIN_FILENO))
-		return err_set(err, E_INVALID,
-			       "cannot ask for confirmation without input: use --force");
 	print_flush();
-	return confirm_read();
+	if (isatty(STDIN_FILENO))
+		return confirm_read();
+	if (args->cluster.zookeeper && confirm_read())
+		return 1;
+	return err_set(err, E_INVALID, "cannot ask for confirmation without input: use --force");
 }
 
 static void print_removed(const struct delete_acls_response_matching_acl *m)
@@ -659,7 +662,7 @@ static int acls_remove(struct acls *c, const struct wanted_list *wanted, struct 
 	if (c->args->force || (!c->run->is_apache && !isatty(STDIN_FILENO)))
 		return remove_all(c, wanted->items, wanted->count, err);
 	for (size_t i = 0; rc == 0 && i < wanted->count; i++) {
-		rc = remove_ask(&wanted->items[i], err);
+		rc = remove_ask(c->args, &wanted->items[i], err);
 		if (rc > 0)
 			rc = remove_all(c, &wanted->items[i], 1, err);
 	}

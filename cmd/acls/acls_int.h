@@ -19,6 +19,7 @@ struct acls_args {
 	struct opt_list allow_principals, deny_principals, allow_hosts, deny_hosts, principals;
 	bool producer, consumer, idempotent;
 	struct opt_list authorizer_properties;
+	const char *zookeeper_tls_file;
 	const char *authorizer;
 };
 

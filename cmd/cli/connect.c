@@ -131,6 +131,11 @@ static void snapshot_write(struct out *text, const char *key, const char *value)
 	out_byte(text, '\n');
 }
 
+static bool connect_uses_zookeeper(const struct cluster_args *args)
+{
+	return args->zookeeper && !args->bootstrap_server && !args->bootstrap_controller;
+}
+
 /* `snapshot` may be NULL. */
 static int connect_load(struct client_config *config, const struct cluster_args *args,
 			struct out *snapshot, struct arena *scratch, struct err *err)
@@ -159,7 +164,7 @@ static int connect_load(struct client_config *config, const struct cluster_args 
 		snapshot_write(snapshot, item->key,
 			       providers_has_variable(str_of(value)) ? item->value : value);
 	}
-	if (!args->zookeeper || args->bootstrap_server || args->bootstrap_controller)
+	if (!connect_uses_zookeeper(args))
 		return 0;
 	return connect_zookeeper(
 		args, args->timeout_ms > 0 ? args->timeout_ms : defaults.timeout_ms, config, err);
@@ -257,7 +262,14 @@ int connect_admin(struct connection *out, const struct cluster_args *args, struc
 	*out = (struct connection){0};
 	if (!config)
 		return err->code;
-	return connect_open(out, config, NULL, err);
+
+	int rc = connect_open(out, config, NULL, err);
+
+	if (rc == 0 && connect_uses_zookeeper(args))
+		rc = connect_zookeeper_relay(args, out->client, err);
+	if (rc < 0)
+		connect_close(out);
+	return rc;
 }
 
 void connect_close(struct connection *c)

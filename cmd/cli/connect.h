@@ -21,13 +21,13 @@
 	"A comma-separated list of bootstrap brokers (host:port); defaults to "                  \
 	"$KAVKA_BOOTSTRAP_SERVERS, then the current profile, then localhost:9092."
 
-/* Where a command with --zookeeper sends its requests. Operations that old tools wrote to ZooKeeper
+/* Where a command with --zookeeper sends its requests. Operations that old tools did in ZooKeeper
  * go to the controller, since they must work without credentials for the brokers. */
 enum zookeeper_route {
 	ZOOKEEPER_TO_BROKERS,
-	ZOOKEEPER_TO_BROKERS_IF_POSSIBLE,
 	ZOOKEEPER_TO_CONTROLLER,
 	ZOOKEEPER_TO_CONTROLLER_WITH_BROKERS, /* once a broker is running */
+	ZOOKEEPER_TO_CONTROLLER_IF_SECURED,   /* likewise, unless the brokers are open to anyone */
 };
 
 struct cluster_args {

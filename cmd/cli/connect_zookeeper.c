@@ -1,7 +1,10 @@
 #include "cmd/cli/connect_zookeeper.h"
 
+#include "base/java_string.h"
 #include "base/text_list.h"
-#include "zookeeper/zookeeper.h"
+#include "client/relay.h"
+#include "wire/header.h"
+#include "zookeeper/tools.h"
 
 #include <strings.h>
 
@@ -22,20 +25,11 @@ static bool endpoint_fits(const struct image_endpoint *e, const struct client_co
 	       strcasecmp(names[protocol], client_config_str(config, CC_SECURITY_PROTOCOL)) == 0;
 }
 
-/* ZooKeeper advertises no address, so its file has none, and the controller's may be localhost. */
-static int map_controller(struct zookeeper_session *z, struct client_config *config,
-			  struct err *err)
+/* A tool that logs in to the brokers gets their answers, with its own ACLs. */
+static bool uses_controller(enum zookeeper_route route, const struct client_config *config)
 {
-	const char *given = client_config_str(config, CC_ADDRESS_MAP);
-	char from[HOST_PORT_TEXT_MAX], to[HOST_PORT_TEXT_MAX];
-
-	if (!z->advertised.host || (given && *given))
-		return 0;
-	return client_config_set(config, "kavka.address.map",
-				 arena_printf(&z->arena, "%s=%s",
-					      host_port_format(z->advertised, from),
-					      host_port_format(z->address, to)),
-				 err);
+	return route != ZOOKEEPER_TO_BROKERS &&
+	       strcasecmp(client_config_str(config, CC_SECURITY_PROTOCOL), "PLAINTEXT") == 0;
 }
 
 static int lookup_servers(struct zookeeper_session *z, void *ctx, struct err *err)
@@ -48,8 +42,6 @@ static int lookup_servers(struct zookeeper_session *z, void *ctx, struct err *er
 	bool has_broker = false;
 	int rc = zookeeper_check_chroot(z, err);
 
-	if (rc == 0)
-		rc = map_controller(z, l->config, err);
 	if (rc < 0)
 		return rc;
 	l->has_controller = true;
@@ -64,13 +56,10 @@ static int lookup_servers(struct zookeeper_session *z, void *ctx, struct err *er
 				text_list_add(&servers, "%s", host_port_format(address, text));
 		}
 	}
-	if (route == ZOOKEEPER_TO_BROKERS_IF_POSSIBLE)
-		route = servers.count > 0 ? ZOOKEEPER_TO_BROKERS : ZOOKEEPER_TO_CONTROLLER;
 	if (!has_broker && route != ZOOKEEPER_TO_CONTROLLER)
 		return err_set(err, E_UNREACHABLE, "no broker is running");
-	if (route != ZOOKEEPER_TO_BROKERS && strcasecmp(protocol, "PLAINTEXT") == 0)
-		return client_config_set(l->config, "bootstrap.controllers",
-					 host_port_format(z->address, text), err);
+	if (servers.count == 0 && uses_controller(route, l->config))
+		text_list_add(&servers, "%s", host_port_format(z->address, text));
 	if (servers.count == 0)
 		return err_set(err, E_INVALID,
 			       "no broker has a %s listener (pass a client config file with the "
@@ -93,4 +82,104 @@ int connect_zookeeper(const struct cluster_args *args, int64_t timeout_ms,
 			       "--bootstrap-server " BOOTSTRAP_DEFAULT ")",
 			       err_message(&why));
 	return rc < 0 ? err_set(err, rc, "--zookeeper: %s", err_message(&why)) : 0;
+}
+
+int connect_zookeeper_check_tls(const char *path, struct err *err)
+{
+	struct props file;
+
+	if (!path)
+		return 0;
+	props_init(&file);
+
+	int rc = props_read(&file, path, err);
+	const char *value = props_get(&file, "zookeeper.ssl.client.enable");
+
+	if (rc == 0 && value &&
+	    strcasecmp(str_dup(&file.arena, java_trim(str_of(value))).data, "false") != 0)
+		rc = err_set(err, E_INVALID,
+			     "%s: zookeeper.ssl.client.enable is not supported: the controller "
+			     "that stands in for ZooKeeper has no TLS (use its clientPort without "
+			     "--zk-tls-config-file)",
+			     path);
+	props_fini(&file);
+	return rc;
+}
+
+/* ---- The relay ------------------------------------------------------------------------------ */
+
+struct relayed {
+	const struct call *call;
+	struct out *frame;
+};
+
+static int64_t relay_timeout_ms(struct client *client)
+{
+	return client_config_int(client_config_of(client), CC_DEFAULT_API_TIMEOUT_MS);
+}
+
+static int relay_attempt(struct zookeeper_session *z, void *ctx, struct err *err)
+{
+	const struct relayed *r = ctx;
+	const struct call *call = r->call;
+	void *response;
+
+	z->probe.timeout_ms = relay_timeout_ms(call->client);
+
+	int rc = zookeeper_serve_tool(z, call->api_key, call->version, call->request, &response,
+				      err);
+
+	if (rc < 0 || !response)
+		return rc;
+	return response_encode(api_by_key(call->api_key), call->version, 0, response, r->frame,
+			       NULL, err);
+}
+
+/* Each call has a session of its own, and so finds the current leader and metadata. */
+static int relay_call(const void *connect, const struct call *call, struct out *frame,
+		      struct err *err)
+{
+	return zookeeper_run(connect, relay_timeout_ms(call->client), relay_attempt,
+			     &(struct relayed){call, frame}, err);
+}
+
+/* A protected profile may name any listener of any node. */
+static void relay_add_aliases(struct zookeeper_session *z, struct client *client)
+{
+	for (const struct image_broker *b = image_broker_next(z->image, -1); b;
+	     b = image_broker_next(z->image, b->id)) {
+		for (uint32_t i = 0; i < b->endpoint_count; i++) {
+			const char *host = str_dup(&z->arena, b->endpoints[i].host).data;
+
+			client_add_alias(client, (struct host_port){host, b->endpoints[i].port});
+		}
+	}
+	for (int32_t i = 0; i < z->voter_count; i++)
+		client_add_alias(client, z->voters[i].address);
+	if (z->advertised.host)
+		client_add_alias(client, z->advertised);
+}
+
+struct relay_setup {
+	const struct cluster_args *args;
+	struct client *client;
+};
+
+static int relay_install(struct zookeeper_session *z, void *ctx, struct err *err UNUSED)
+{
+	const struct relay_setup *s = ctx;
+
+	relay_add_aliases(z, s->client);
+	if (s->args->zookeeper_route != ZOOKEEPER_TO_CONTROLLER_IF_SECURED ||
+	    !zookeeper_has_open_brokers(z))
+		client_set_relay(s->client, relay_call, s->args->zookeeper);
+	return 0;
+}
+
+int connect_zookeeper_relay(const struct cluster_args *args, struct client *client, struct err *err)
+{
+	if (!uses_controller(args->zookeeper_route, client_config_of(client)))
+		return 0;
+	return zookeeper_run(args->zookeeper, relay_timeout_ms(client), relay_install,
+			     &(struct relay_setup){args, client}, err);
 }

@@ -2,6 +2,7 @@
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/verb.h"
 #include "cmd/configs/configs_int.h"
+#include "cmd/cli/connect_zookeeper.h"
 
 #include "base/mem.h"
 #include "client/admin.h"
@@ -24,6 +25,7 @@ static const struct opt configs_opts[] = {
 	OPTS_CLUSTER,
 	OPTS_ADMIN,
 	OPTS_ZOOKEEPER,
+	OPTS_ZOOKEEPER_TLS,
 	OPTS_OUTPUT,
 	{"bootstrap-controller", OPT_STRING, AT(cluster.bootstrap_controller),
 	 .arg = "controller to connect to",
@@ -395,6 +397,23 @@ static int configs_failure(const struct run *run, const struct err *err)
 	return EXIT_FAILED;
 }
 
+static enum zookeeper_route configs_zookeeper_route(const struct configs *c)
+{
+	const struct entities *e = &c->entities;
+
+	/* SCRAM users are created before the brokers that log in as them can start. */
+	if (entities_have_type(e, "users") || entities_have_type(e, "clients") ||
+	    entities_have_type(e, "ips"))
+		return ZOOKEEPER_TO_CONTROLLER;
+	if (c->args->all || c->args->non_default)
+		return ZOOKEEPER_TO_BROKERS;
+	if (entities_have_type(e, "topics"))
+		return ZOOKEEPER_TO_CONTROLLER;
+	if (entities_have_type(e, "brokers"))
+		return ZOOKEEPER_TO_CONTROLLER_IF_SECURED;
+	return ZOOKEEPER_TO_BROKERS;
+}
+
 static int configs_run(struct run *run, void *data)
 {
 	struct configs_args *args = data;
@@ -421,10 +440,10 @@ static int configs_run(struct run *run, void *data)
 		configs_split_operands(run, args);
 	if (rc == 0)
 		rc = entities_read(run, args, &c.entities, &err);
-	/* SCRAM users are created before the brokers that log in as them can start. */
-	if (rc == 0 && entities_have_type(&c.entities, "users"))
-		args->cluster.zookeeper_route = args->add_config ? ZOOKEEPER_TO_CONTROLLER
-								 : ZOOKEEPER_TO_BROKERS_IF_POSSIBLE;
+	if (rc == 0) {
+		args->cluster.zookeeper_route = configs_zookeeper_route(&c);
+		rc = connect_zookeeper_check_tls(args->zookeeper_tls_file, &err);
+	}
 	if (rc == 0)
 		rc = connect_admin(&connection, &args->cluster, &err);
 	if (rc < 0)

@@ -12,6 +12,7 @@
 struct configs_args {
 	struct cluster_args cluster;
 	struct output_args output;
+	const char *zookeeper_tls_file;
 	bool alter, describe, all, non_default, dry_run;
 	struct opt_list topics;
 	struct opt_list assignments; /* the NAME=VALUE operands */

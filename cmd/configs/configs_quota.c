@@ -163,11 +163,6 @@ int quota_describe(struct configs *c, struct err *err)
 	struct describe_client_quotas_response *response;
 	int rc = quota_read(c, &response, err);
 
-	/* --zookeeper has led to the controller, which still describes SCRAM credentials. */
-	if (rc == E_UNSUPPORTED && c->args->cluster.zookeeper) {
-		print_error("Quotas are not shown: no broker is reachable without credentials.\n");
-		return 0;
-	}
 	for (int32_t i = 0; rc == 0 && i < response->entries_count; i++) {
 		const struct describe_client_quotas_response_entry_data *entry =
 			&response->entries[i];
@@ -239,8 +234,6 @@ static int quota_check_deletions(struct configs *c, const struct changes *change
 	struct out missing;
 	int rc = quota_read(c, &response, err);
 
-	if (rc == E_UNSUPPORTED && c->args->cluster.zookeeper)
-		return 0; /* the controller cannot tell */
 	if (rc < 0)
 		return rc;
 	out_init(&missing, ERR_TEXT_MAX / 2);

@@ -327,7 +327,7 @@ static int reassign_result(const struct reassign *r)
 
 static int reassign_run(struct run *run, void *data)
 {
-	const struct reassign_args *args = data;
+	struct reassign_args *args = data;
 	struct reassign r = {.run = run, .arena = &run->arena, .args = args};
 	struct connection connection = {0};
 	const struct action *action;
@@ -340,6 +340,8 @@ static int reassign_run(struct run *run, void *data)
 		return help_usage(run, &err);
 	if (args->list)
 		output_for_reader(run, &args->output, &r.format);
+	if (!args->wait)
+		args->cluster.zookeeper_route = ZOOKEEPER_TO_CONTROLLER_IF_SECURED;
 	row_init(&r);
 	rc = read_file(&r, &err);
 	if (rc == 0)

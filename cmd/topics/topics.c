@@ -52,7 +52,7 @@ static const struct opt topics_opts[] = {
 	 .help = "A config override for the topic; may be repeated."},
 	{"delete-config", OPT_LIST, AT(deleted_configs), .arg = "name", .flags = OPT_OLD,
 	 .help = "With --zookeeper and --alter, a config override to remove; otherwise ignored."},
-	{"disable-rack-aware", OPT_FLAG, AT(ignored), .flags = OPT_OLD, .needs = "zookeeper",
+	{"disable-rack-aware", OPT_FLAG, AT(ignored), .flags = OPT_OLD,
 	 .help = "Ignored with a warning."},
 	{"force", OPT_FLAG, AT(ignored), .flags = OPT_OLD, .needs = "zookeeper",
 	 .help = "Ignored."},
@@ -398,6 +398,15 @@ static int topics_parse_idle(const char *text, int64_t *idle_ms, struct err *err
 	return 0;
 }
 
+static enum zookeeper_route topics_zookeeper_route(const struct topics_args *args)
+{
+	if (args->wait || args->analyze || args->sizes || args->activity || args->idle)
+		return ZOOKEEPER_TO_BROKERS;
+	if (args->create || args->alter)
+		return ZOOKEEPER_TO_CONTROLLER_WITH_BROKERS;
+	return ZOOKEEPER_TO_CONTROLLER;
+}
+
 /* --analyze connects as a consumer, which sets up its connections for fetching in advance. */
 static int topics_connect(struct connection *out, const struct topics_args *args, struct err *err)
 {
@@ -432,8 +441,7 @@ static int topics_run(struct run *run, void *data)
 		if (topics_apache_check(args, &err) < 0)
 			return topics_apache_failure(&t, &err);
 	}
-	if (args->create && !args->wait)
-		args->cluster.zookeeper_route = ZOOKEEPER_TO_CONTROLLER_WITH_BROKERS;
+	args->cluster.zookeeper_route = topics_zookeeper_route(args);
 	rc = topics_connect(&connection, args, &err);
 	if (rc < 0)
 		return args->cluster.zookeeper ? help_failure(run, &err) : topics_failure(&t, &err);

@@ -3,7 +3,7 @@
  *	NEW -> WAITING		for metadata, a coordinator, a connection or the backoff
  *	    -> QUEUED		on a connection that is being made, or has enough in flight
  *	    -> SENT		-> DONE, or back to WAITING
- *	    -> FAILED		to be told from the loop -> DONE */
+ *	    -> FAILED		or served by the relay: to be told from the loop -> DONE */
 #define SAY_PLACE "client/call"
 #include "client/client_int.h"
 #include "client/guard_int.h"
@@ -19,7 +19,7 @@
 
 static void call_route(struct call *call);
 static void call_attempt_done(struct peer_request *rq, int rc, const struct err *err);
-static void call_fail_soon(struct call *call, int rc, const struct err *err);
+static void call_finish_soon(struct call *call, int rc, const struct err *err);
 static void call_fail_fire(struct timer *t);
 static void call_route_fire(struct timer *t);
 static void call_wake(struct timer *timer);
@@ -140,7 +140,7 @@ void call_finish(struct call *call, int rc, const struct err *err)
 }
 
 /* Finishes from the loop, never inside the owner's call. */
-static void call_fail_soon(struct call *call, int rc, const struct err *err)
+static void call_finish_soon(struct call *call, int rc, const struct err *err)
 {
 	struct client *c = call->client;
 
@@ -430,7 +430,6 @@ static void call_route(struct call *call)
 	assert(call->state == CALL_WAITING);
 	if (timer_is_pending(&call->wake) || call->is_overdue)
 		return; /* backing off, or about to time out */
-	reach_begin(c);
 	if (!call->is_checked) {
 		bool may_ask = guard_may_ask(c, call);
 
@@ -444,9 +443,16 @@ static void call_route(struct call *call)
 		if (may_ask)
 			call_start_deadline(c, call);
 	}
-	n = rc < 0 ? NULL : call_target_node(call, &err, &rc);
+	if (rc == 0 && c->relay)
+		rc = relay_offer(call, &err);
+	if (rc < 0 || (c->relay && call->response)) {
+		call_finish_soon(call, rc, &err);
+		return;
+	}
+	reach_begin(c);
+	n = call_target_node(call, &err, &rc);
 	if (rc < 0) {
-		call_fail_soon(call, rc, &err);
+		call_finish_soon(call, rc, &err);
 		return;
 	}
 	if (!n)
@@ -807,7 +813,7 @@ int client_call_all(struct client *c, struct call *calls, size_t count, struct e
 		call_enqueue(c, &calls[i]);
 		calls[i].is_checked = true;
 		if (rc < 0)
-			call_fail_soon(&calls[i], rc, &why);
+			call_finish_soon(&calls[i], rc, &why);
 		else
 			call_route(&calls[i]);
 	}

@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/rng.h"
 #include "client/client.h"
+#include "client/relay.h"
 #include "tls/tls.h"
 #include "wire/header.h"
 
@@ -56,6 +57,7 @@ struct coordinator {
 	unsigned attempt_count;
 	int64_t failing_since_ms;
 	bool is_told;			/* that there is none */
+	struct coord_diagnosis *diagnosis; /* of why there is none; NULL: not under way */
 	struct timer backoff;
 };
 
@@ -84,6 +86,11 @@ struct meta {
 	char *cluster_id;
 	int32_t controller_id;
 	struct err err;			/* of the last failure */
+};
+
+struct client_alias {
+	struct host_port address;
+	const struct client_alias *next;
 };
 
 struct client {
@@ -128,7 +135,13 @@ struct client {
 	struct map coordinators;
 	struct protection *protection; /* see guard.c */
 	uint64_t guard_version;        /* meta.version + 1 when it was looked up */
+	client_relay *relay;           /* NULL: none */
+	const void *relay_ctx;
+	const struct client_alias *aliases;
 };
+
+/* relay.c: sets call->response if the relay has served the call. */
+MUST_USE int relay_offer(struct call *call, struct err *err);
 
 /* client.c */
 int64_t client_now(struct client *c);

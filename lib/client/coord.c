@@ -7,6 +7,14 @@
 #include "base/mem.h"
 #include "base/say.h"
 
+/* A Metadata request for the internal topic, to explain why there is no coordinator. */
+struct coord_diagnosis {
+	struct call call;
+	struct metadata_request request;
+	struct metadata_request_topic topic;
+	struct err symptom;
+};
+
 static void coord_done(struct call *call);
 
 static struct coordinator *coord_find(const struct client *c, enum target_kind kind,
@@ -48,6 +56,9 @@ void coord_fini(struct client *c)
 		client_timer_stop(c, &co->backoff);
 		if (co->is_asking)
 			client_cancel(&co->call);
+		if (co->diagnosis)
+			client_cancel(&co->diagnosis->call);
+		free(co->diagnosis);
 		map_remove(&c->coordinators, &co->map_node);
 		free(co->key);
 		free(co);
@@ -188,16 +199,57 @@ static int coord_answer(const struct call *call, int32_t *node_id, struct str *h
 
 static void coord_again(struct timer *t);
 
-/* Whoever waits for a group wants to know why. The usual reason: brokers keep the groups' offsets
- * in a topic of their own, which cannot be made with more replicas than there are brokers. */
+static void coord_diagnosis_done(struct call *call)
+{
+	struct coordinator *co = call->owner;
+	const struct metadata_response *r = call->response;
+	const struct metadata_response_topic *t = NULL;
+	const char *symptom = err_message(&co->diagnosis->symptom);
+	const char *prefix =
+		coord_kind(co) == TARGET_GROUP ? "offsets.topic" : "transaction.state.log";
+	int32_t offline_count = 0;
+
+	if (call->rc == 0 && r->topics_count == 1)
+		t = r->topics;
+	for (int32_t i = 0; t && i < t->partitions_count; i++)
+		offline_count += t->partitions[i].leader_id < 0;
+	if (offline_count > 0)
+		say_warn("%s; waiting (%.*s has no leader for %d of %d partitions: are brokers "
+			 "down, or were their log.dirs emptied? run kavka doctor)",
+			 symptom, STR(t->name), offline_count, t->partitions_count);
+	else if (t && t->partitions_count == 0)
+		say_warn("%s; waiting (is %s.replication.factor greater than the number of "
+			 "brokers? run kavka doctor)",
+			 symptom, prefix);
+	else
+		say_warn("%s; waiting (run kavka doctor)", symptom);
+	call_fini(call);
+	free(co->diagnosis);
+	co->diagnosis = NULL;
+}
+
+/* Either the coordinator's topic has offline partitions, or it cannot be created, usually because
+ * it would have more replicas than there are brokers. */
 static void coord_tell(struct coordinator *co, const struct err *err)
 {
+	struct coord_diagnosis *d = xcalloc(1, sizeof(*d));
 	bool is_group = coord_kind(co) == TARGET_GROUP;
 
+	d->symptom = *err;
+	d->topic.name = str_of(is_group ? "__consumer_offsets" : "__transaction_state");
+	d->request = (struct metadata_request){.topics = &d->topic, .topics_count = 1};
+	d->call = (struct call){
+		.target = TO_ANY,
+		.api_key = API_METADATA,
+		.version_min = 4, /* earlier ones would create the topic */
+		.request = &d->request,
+		.timeout_ms = CLIENT_SILENCE_MS,
+		.done = coord_diagnosis_done,
+		.owner = co,
+	};
 	co->is_told = true;
-	say_warn("%s; waiting (is %s.replication.factor greater than the number of brokers? run "
-		 "kavka doctor)",
-		 err_message(err), is_group ? "offsets.topic" : "transaction.state.log");
+	co->diagnosis = d;
+	client_request(co->client, &d->call);
 }
 
 static void coord_done(struct call *call)

@@ -49,6 +49,9 @@ bool guard_matches(struct client *c, const struct protection *p)
 		for (size_t i = 0; server.len > 0 && i < c->broker_count; i++)
 			if (server_is(server, c->brokers[i].host, c->brokers[i].port))
 				return true;
+		for (const struct client_alias *a = c->aliases; server.len > 0 && a; a = a->next)
+			if (server_is(server, a->address.host, a->address.port))
+				return true;
 	}
 	return false;
 }

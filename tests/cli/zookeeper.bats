@@ -162,6 +162,9 @@ api()
 	wait_for 60 eval "kafka-configs --zookeeper $ZK --describe --user u | grep -q byte_rate=5"
 	kafka-preferred-replica-election --zookeeper "$ZK"
 	kafka-reassign-partitions --zookeeper "$ZK" --list
+	kafka-topics --bootstrap-server "$BROKER" --create --topic u --disable-rack-aware
+	refused 'No topics found' kafka-replica-verification --broker-list "$BROKER" \
+		--topic-white-list nosuch
 	refused 'deletion is disabled' kafka-topics --zookeeper "$ZK" --delete --topic t
 	refused 'No Authorizer' kafka-acls --bootstrap-server "$BROKER" --add --topic t \
 		--allow-principal User:a
@@ -324,6 +327,13 @@ api()
 	leader=$(shell get /controller 2>&1 | sed -n 's/^Note: .*(node 200000000\(.\))$/\1/p')
 	ask "${PORTS[2 + leader]}" srvr | grep -qx 'Mode: leader'
 	ask "${PORTS[3 + leader % 3]}" srvr | grep -qx 'Mode: follower'
+	for id in 3 4 5; do
+		wait_for 60 "$KAVKA_BIN" zookeeper shell "127.0.0.1:${PORTS[id]}" ls /
+		kafka-topics --zookeeper "127.0.0.1:${PORTS[id]}" --create --topic "t$id"
+		kafka-acls --authorizer-properties "zookeeper.connect=127.0.0.1:${PORTS[id]}" \
+			--add --topic "t$id" --allow-principal User:a
+		kafka-topics --zookeeper "127.0.0.1:${PORTS[id]}" --list | grep -x "t$id"
+	done
 	kill -9 "${PIDS[zk$leader]}"
 	wait "${PIDS[zk$leader]}" || true
 	unset "PIDS[zk$leader]"
@@ -365,6 +375,9 @@ api()
 	grep -q 'WARN.*automatic.config.providers=none' 0.log
 	kafka-topics --zookeeper "$ZK" --create --topic a
 	kafka-topics --zookeeper "$ZK" --command-config admin --create --topic b
+	[ "$(kafka-topics --zookeeper "$ZK" --list)" = $'a\nb' ]
+	refused 'this needs a broker' kafka-configs --zookeeper "$ZK" --alter --broker 0 \
+		--add-config log.cleaner.threads=2
 	[ "$(kafka-topics --zookeeper "$ZK" --command-config alice --list)" = a ]
 	refused 'Authorization failed' kafka-topics --bootstrap-server "$BROKER" \
 		--command-config alice --create --topic c
@@ -373,6 +386,11 @@ api()
 	kafka-acls --bootstrap-server "$BROKER" --command-config admin --add --topic b \
 		--allow-principal User:alice
 	kafka-acls --authorizer-properties "zookeeper.connect=$ZK" --list | grep -q name=b
+	refused 'use --force' kafka-acls --authorizer-properties "zookeeper.connect=$ZK" --remove \
+		--topic b </dev/null
+	kafka-acls --authorizer-properties "zookeeper.connect=$ZK" --remove --topic b <<<y
+	run -0 kafka-acls --authorizer-properties "zookeeper.connect=$ZK" --list
+	[[ $output != *name=b* ]]
 	[ "$(shell get /config/users/alice | jq -c .config)" = '{"SCRAM-SHA-256":"iterations=4096"}' ]
 }
 
@@ -652,4 +670,79 @@ ensemble()
 	[ "$(grep ^cluster.id first/meta.properties)" = "$(grep ^cluster.id data-0/meta.properties)" ]
 	broker_file 0
 	refused 'belongs to another cluster' kafka-server-start 0.properties
+}
+
+@test "zookeeper: the tools bypass the brokers' ACLs, but not a profile's protection" {
+	local -x HOME=$PWD
+	local plan=(kafka-reassign-partitions --zookeeper "$ZK" --reassignment-json-file plan.json)
+	local address
+
+	broker_file 0 authorizer.class.name=kafka.security.authorizer.AclAuthorizer \
+		log.retention.hours=1 "listeners=PLAINTEXT://$BROKER,B://127.0.0.1:${PORTS[1]}" \
+		listener.security.protocol.map=PLAINTEXT:PLAINTEXT,B:PLAINTEXT
+	start zk 0
+	ready 0
+	kafka-topics --zookeeper "$ZK" --create --topic t
+	kafka-topics --zookeeper "$ZK" --alter --topic t --partitions 2
+	kafka-configs --zookeeper "$ZK" --alter --topic t --add-config flush.ms=5
+	run -0 kafka-topics --zookeeper "$ZK" --describe
+	[[ ${lines[0]} == *'PartitionCount: 2'*'Configs: flush.ms=5' ]]
+	out_has $'Partition: 1\tLeader: 0\tReplicas: 0\tIsr: 0\tElr: \t'
+	[ -z "$(kafka-topics --bootstrap-server "$BROKER" --list)" ]
+	kafka-preferred-replica-election --zookeeper "$ZK"
+
+	echo '{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[0]}]}' >plan.json
+	"${plan[@]}" --execute --throttle 7000
+	kafka-configs --zookeeper "$ZK" --describe --entity-type brokers | grep rate=7000
+	"${plan[@]}" --verify
+	run -0 kafka-configs --zookeeper "$ZK" --describe --broker 0
+	out 'Dynamic configs for broker 0 are:'
+	refused ClusterAuthorization kafka-configs --zookeeper "$ZK" --alter --broker 0 \
+		--add-config log.cleaner.threads=2
+
+	echo zookeeper.ssl.client.enable=false >tls
+	kafka-configs --zookeeper "$ZK" --zk-tls-config-file tls --alter --client c \
+		--add-config producer_byte_rate=5
+	kafka-configs --zookeeper "$ZK" --describe --entity-type clients | grep byte_rate=5
+	echo zookeeper.ssl.client.enable=true >tls
+	refused 'has no TLS' kafka-configs --zookeeper "$ZK" --zk-tls-config-file tls --describe --user u
+
+	"$KAVKA_BIN" profile add prod --bootstrap-server "$BROKER"
+	"$KAVKA_BIN" profile set prod protect=confirm
+	refused 'add --yes' kafka-topics --zookeeper "$ZK" --delete --topic t
+	stop 0
+	for address in "$BROKER" "127.0.0.1:${PORTS[1]}" "$ZK"; do
+		"$KAVKA_BIN" profile set prod "bootstrap.servers=$address" protect=read-only \
+			protect.cluster.id=none
+		refused 'refused to send DeleteTopics' kafka-topics --zookeeper "$ZK" --delete --topic t
+	done
+	"$KAVKA_BIN" profile set prod protect=
+	kafka-topics --zookeeper "$ZK" --delete --topic t
+	run -0 kafka-topics --zookeeper "$ZK" --list
+	out ''
+}
+
+@test "zookeeper: after all log.dirs were emptied, a consumer names the offline partitions" {
+	broker_file 0
+	broker_file 1
+	start zk 0 1
+	ready 0 1
+	kafka-topics --zookeeper "$ZK" --create --topic __consumer_offsets --replica-assignment 0:1
+	stop 0 1
+	rm -r data-0 data-1
+	start 0 1
+	ready 0 1
+	kafka-console-consumer --bootstrap-server "$BROKER" --topic t --group g 2>consumer.log 3>&- &
+	PIDS[consumer]=$!
+	wait_for 60 grep -q '__consumer_offsets has no leader for 1 of 1' consumer.log
+}
+
+@test "zookeeper: the sample warns where KRaft keeps the data, unless log.dirs is edited" {
+	local check=("$KAVKA_BIN" broker --check "$BATS_TEST_DIRNAME/../../config/server.properties"
+		--node-id 1)
+
+	run -0 "${check[@]}"
+	[[ $output == *WARN*'the data is in /tmp/kraft-combined-logs'* ]]
+	run -0 "${check[@]}" --data data
+	[[ $output != *kraft-combined-logs* ]]
 }
