@@ -107,7 +107,8 @@ static const struct opt topics_opts[] = {
 		 "has protect=confirm."},
 	{"wait", OPT_FLAG, AT(wait), .flags = OPT_OWN, .needs = "create alter delete",
 	 .summary = "Wait for leaders, or for the deletion",
-	 .help = "Wait until all partitions have leaders, or until the topics are deleted."},
+	 .help = "Wait until every reachable broker shows the change, with leaders for all "
+		 "partitions."},
 	OPT_END,
 };
 
