@@ -69,7 +69,7 @@ static void snapshots_begin(struct control *c)
 		.last_timestamp_ms = image_timestamp_ms(c->latest),
 		.now_ms = env_wall_ms(c->env),
 		.kraft_version = raft_kraft_version(c->raft),
-		.history_id = raft_history_id(c->raft),
+		.lineage = raft_lineage(c->raft, s->id.end_offset, &s->arena),
 		.voters = message_copy(&voters_record_desc, &s->arena,
 				       raft_voters_at(c->raft, s->id.end_offset)),
 	};

@@ -53,6 +53,7 @@ static int load_snapshot(struct controller *c, struct err *err)
 	if (rc < 0)
 		return rc;
 	delta_reset(&c->uncommitted, image);
+	c->uncommitted.image.unverified_end = raft_unverified_end(c->raft);
 	c->loaded_epoch = id.epoch;
 	c->loaded_ms = image_timestamp_ms(image);
 	image_unref(image);

@@ -17,7 +17,7 @@ void image_copy(struct image *to, const struct image *from)
 	*to = (struct image){
 		.offset = from->offset,
 		.timestamp_ms = from->timestamp_ms,
-		.replay_offset = from->replay_offset,
+		.unverified_end = from->unverified_end,
 		.epoch = from->epoch,
 		.metadata_version = from->metadata_version,
 		.kraft_version = from->kraft_version,

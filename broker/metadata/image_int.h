@@ -7,7 +7,7 @@
 struct image {
 	atomic_uint ref_count;
 	int64_t offset, timestamp_ms;
-	int64_t replay_offset; /* the end of the snapshot that it was built on; else 0 */
+	int64_t unverified_end; /* raft_unverified_end() when a snapshot was last loaded */
 	int32_t epoch;
 	int16_t metadata_version;
 	int16_t kraft_version; /* of the quorum's control records, not of a record here */

@@ -112,7 +112,8 @@ static int writer_header(struct snapshot_writer *w, const struct snapshot_header
 	WIRE_INIT(snapshot_header_record, &header);
 	WIRE_INIT(kraft_version_record, &version);
 	header.last_contained_log_timestamp = h->last_timestamp_ms;
-	header.history_id = h->history_id;
+	header.lineage = h->lineage.epochs;
+	header.lineage_count = (int32_t)h->lineage.count;
 	version.kraft_version = h->kraft_version;
 	writer_begin_batch(w, true);
 	rc = control_record_add(&w->batch, CONTROL_SNAPSHOT_HEADER, &snapshot_header_record_desc,
@@ -284,7 +285,8 @@ static int reader_control(struct snapshot_reader *r, const struct record *record
 		const struct snapshot_header_record *header = message;
 
 		r->out->last_timestamp_ms = header->last_contained_log_timestamp;
-		r->out->history_id = header->history_id;
+		r->out->lineage.epochs = header->lineage;
+		r->out->lineage.count = (size_t)header->lineage_count;
 		return 0;
 	}
 	if (type == CONTROL_SNAPSHOT_FOOTER)
@@ -408,7 +410,6 @@ int snapshot_read_image(struct env *env, const char *dir, struct snapshot_id id,
 	int rc;
 
 	delta_init(&r.delta, empty);
-	r.delta.image.replay_offset = id.end_offset;
 	arena_init(&r.scratch);
 	rc = snapshot_read(env, path, arena, contents, image_reader_record, &r, err);
 	if (rc == 0 && delta_in_transaction(&r.delta))
@@ -423,7 +424,7 @@ int snapshot_read_image(struct env *env, const char *dir, struct snapshot_id id,
 	return rc;
 }
 
-bool snapshot_is_between(const struct image *before, const struct image *after)
+bool snapshot_is_unverified_between(const struct image *before, const struct image *after)
 {
-	return after->replay_offset > before->offset + 1;
+	return after->unverified_end > before->offset + 1;
 }

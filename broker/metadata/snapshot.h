@@ -39,6 +39,12 @@ static inline bool snapshot_id_eq(struct snapshot_id a, struct snapshot_id b)
 	return a.end_offset == b.end_offset && a.epoch == b.epoch;
 }
 
+/* The latest epochs of a metadata log, in ascending order: see raft/raft_history.c. */
+struct raft_lineage {
+	struct snapshot_header_record_epoch *epochs;
+	size_t count;
+};
+
 char *snapshot_name(struct snapshot_id id, char name[SNAPSHOT_NAME_MAX]);
 /* False if it is no name of a finished snapshot. */
 bool snapshot_parse_name(const char *name, struct snapshot_id *id);
@@ -50,7 +56,7 @@ struct snapshot_header {
 	int64_t now_ms;                     /* timestamp of the file's own records */
 	int16_t kraft_version;              /* 0: written without these two */
 	const struct voters_record *voters; /* NULL: not known */
-	int32_t history_id;                 /* raft_history_id() */
+	struct raft_lineage lineage;        /* raft_lineage() */
 };
 
 struct snapshot_writer {
@@ -92,7 +98,7 @@ struct snapshot_contents {
 	int16_t kraft_version;        /* 0 if the file does not say */
 	struct voters_record *voters; /* in the arena; NULL if the file does not say */
 	int64_t record_count;         /* metadata records */
-	int32_t history_id;           /* 0 if the file does not say */
+	struct raft_lineage lineage;  /* in the arena; empty if the file does not say */
 };
 
 /* Called with the value of each metadata record, borrowed during the call; non-zero ends it. */
@@ -108,8 +114,8 @@ MUST_USE int snapshot_read(struct env *env, const char *path, struct arena *aren
 MUST_USE int snapshot_read_image(struct env *env, const char *dir, struct snapshot_id id,
 				 struct arena *arena, struct snapshot_contents *contents,
 				 const struct image **out, struct err *err);
-/* Whether a snapshot has replaced some of the records between two images of this node. */
-bool snapshot_is_between(const struct image *before, const struct image *after);
+/* Whether a snapshot between two images of this node may be of another history than `before`. */
+bool snapshot_is_unverified_between(const struct image *before, const struct image *after);
 
 /* ---- Control records, also for the log ------------------------------------------------------- */
 

@@ -216,8 +216,6 @@ void raft_close(struct raft *r)
 			free(r->flush);
 		}
 	}
-	if (r->save)
-		r->save->raft = NULL;
 	/* after a failed fsync there must be no other one */
 	if (r->log && r->failed < 0)
 		log_abandon(r->log);
@@ -230,6 +228,7 @@ void raft_close(struct raft *r)
 		arena_fini(&r->change.arena);
 	free(r->peers);
 	free(r->snapshots.items);
+	free(r->lineage.epochs);
 	free(r->dir);
 	free(r->state_path);
 	arena_fini(&r->fixed);

@@ -242,8 +242,11 @@ MUST_USE int raft_read_uncommitted(struct raft *r, int64_t offset, size_t bytes_
 
 /* The newest one, SNAPSHOT_NONE without; the (0,0) of `format` counts. */
 struct snapshot_id raft_latest_snapshot(const struct raft *r);
-/* Identifies the history that this log belongs to; snapshots must carry it. 0: unknown. */
-int32_t raft_history_id(struct raft *r);
+/* The lineage that a snapshot up to `end_offset` must carry, copied into the arena. */
+struct raft_lineage raft_lineage(const struct raft *r, int64_t end_offset, struct arena *arena);
+/* The end of the last snapshot that was fetched without proof that it includes this node's
+ * committed records; 0: none since raft_open(). */
+int64_t raft_unverified_end(const struct raft *r);
 /* A snapshot with this id was written into raft_dir(). */
 void raft_snapshot_written(struct raft *r, struct snapshot_id id);
 /* Deletes snapshots that are too old or too large together, and the log before those that stay. The

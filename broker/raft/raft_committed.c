@@ -9,8 +9,7 @@
  *				committed. It is never synced: an older value is still true, and one
  *				that does not match the log is ignored.
  *	truncation-refused	why the node stopped. It does not start while this file exists,
- *				as the conflict may become undetectable once the other history has
- *				a snapshot beyond this log. */
+ *				as a later snapshot without a lineage would hide the conflict. */
 #include "base/blocking.h"
 #include "base/mem.h"
 #include "base/say.h"
@@ -186,6 +185,30 @@ int raft_check_snapshot(struct raft *r, struct snapshot_id id, struct err *err)
 				 own.epoch);
 
 	return refusal_record(r, reason, err);
+}
+
+int raft_check_lineage(struct raft *r, struct snapshot_id id, struct raft_lineage lineage,
+		       struct err *err)
+{
+	enum history_match match = raft_history_match_committed(r, lineage);
+
+	if (match == HISTORY_OTHER)
+		return raft_refuse_history(r, err);
+	if (match == HISTORY_SAME || r->committed.end_offset <= 0)
+		return 0;
+	r->unverified_end = id.end_offset;
+	/* After a recovery that is expected, and raft_check_recovery() has compared the offsets. */
+	if (!raft_epoch_is_superseded(r->committed.epoch, id.epoch))
+		say_warn("cannot verify that snapshot %" PRId64 "-%d includes the metadata that "
+			 "this node has committed: partitions that it lacks will be renamed to "
+			 "-stray instead of deleted (see man kavka-storage)",
+			 id.end_offset, id.epoch);
+	return 0;
+}
+
+int64_t raft_unverified_end(const struct raft *r)
+{
+	return r->unverified_end;
 }
 
 struct recovery_check {

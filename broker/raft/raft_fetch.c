@@ -205,9 +205,9 @@ static bool try_fetch(struct raft *r, struct raft_inbound *in, bool is_new, bool
 		return true;
 	}
 	position = check_position(r, p->fetch_offset, p->last_fetched_epoch, &epoch, &end);
-	/* A follower that diverges refuses by itself to truncate what is committed. */
-	if (is_new && position != POSITION_DIVERGES &&
-	    raft_history_differs(r, m, position == POSITION_VALID))
+	/* A follower checks a truncation or a snapshot by itself. */
+	if (position == POSITION_VALID &&
+	    raft_history_match(r, p->fetch_offset, m->last_fetched_epoch_crc) == HISTORY_OTHER)
 		position = POSITION_FOREIGN;
 	if (position == POSITION_VALID) {
 		if (is_new)

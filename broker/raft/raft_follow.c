@@ -3,7 +3,6 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "raft/raft_int.h"
-#include "raft/recovery.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -64,7 +63,7 @@ static void send_fetch(struct raft *r, struct raft_link *link)
 	p->fetch_offset = log_end_offset(r->log);
 	p->last_fetched_epoch = raft_last_epoch(r);
 	p->high_watermark = r->high_watermark;
-	raft_history_describe(r, m);
+	m->last_fetched_epoch_crc = raft_history_crc(r, p->fetch_offset);
 	raft_link_send(r, link, API_FETCH, m);
 }
 
@@ -199,51 +198,6 @@ static int follow_records(struct raft *r, const struct fetch_response_partition_
 	return 0;
 }
 
-static void save_run(struct env_work *work)
-{
-	struct raft_save *s = CONTAINER_OF(work, struct raft_save, work);
-
-	work->rc = recovery_save_replaced_log(s->env, s->dir, &s->err);
-}
-
-static void save_done(struct env_work *work)
-{
-	struct raft_save *s = CONTAINER_OF(work, struct raft_save, work);
-
-	if (s->raft) {
-		s->raft->save = NULL;
-		if (work->rc < 0)
-			say_warn("cannot save the metadata log that a snapshot replaces: %s",
-				 err_message(&s->err));
-		else
-			say_info("saved the metadata log that a snapshot replaces in "
-				 "%s." REPLACED_LOG_ID "-stray",
-				 s->dir);
-	}
-	free(s->dir);
-	free(s);
-}
-
-/* Nothing proves that snapshot `id` includes this log's committed records: the voters may have been
- * restored from a backup. A failure to save them must not keep the node from catching up. */
-static void save_start(struct raft *r, struct snapshot_id id)
-{
-	struct env *env = r->options.env;
-
-	if (r->save || r->committed.end_offset <= r->saved_end)
-		return;
-	/* raft_check_recovery() compares the logs. */
-	if (id.epoch - r->committed.epoch >= RECOVERY_EPOCH_GAP)
-		return;
-	r->saved_end = r->committed.end_offset;
-	r->save = xmalloc(sizeof(*r->save));
-	*r->save = (struct raft_save){.work = {.run = save_run, .done = save_done},
-				      .raft = r,
-				      .env = env,
-				      .dir = xstrdup(r->dir)};
-	env->ops->work(env, &r->save->work);
-}
-
 static int download_begin(struct raft *r, struct snapshot_id id, struct err *err)
 {
 	struct env *env = r->options.env;
@@ -254,11 +208,6 @@ static int download_begin(struct raft *r, struct snapshot_id id, struct err *err
 	if (id.end_offset <= log_start_offset(r->log) || id.end_offset <= r->high_watermark)
 		return err_set(err, E_INVALID, "snapshot %" PRId64 "-%d is older than the log",
 			       id.end_offset, id.epoch);
-	save_start(r, id);
-	if (r->save) { /* the next fetch is offered the snapshot again */
-		raft_link_back_off(r, &r->leader);
-		return 0;
-	}
 	path = raft_snapshot_path(r, id);
 	d->part_path = xasprintf("%s.part", path);
 	free(path);
@@ -342,7 +291,6 @@ int raft_download_install(struct raft *r, struct err *err)
 
 	if (!d->is_complete || log_awaits_sync(r->log))
 		return 0;
-	r->saved_end = id.end_offset;
 	/* The truncation that follows syncs the directory. */
 	path = raft_snapshot_path(r, id);
 	rc = env->ops->rename(env, d->part_path, path);
@@ -363,14 +311,17 @@ static int download_finish(struct raft *r, struct err *err)
 
 	arena_init(&arena);
 	rc = snapshot_read(r->options.env, d->part_path, &arena, &contents, NULL, NULL, err);
-	arena_fini(&arena);
 	if (rc < 0) {
+		arena_fini(&arena);
 		say_warn("the leader's snapshot is invalid: %s", err_message(err));
 		raft_download_drop(r);
 		raft_link_back_off(r, &r->leader);
 		return 0;
 	}
 	rc = raft_check_recovery(r, d->id, d->part_path, err);
+	if (rc == 0)
+		rc = raft_check_lineage(r, d->id, contents.lineage, err);
+	arena_fini(&arena);
 	if (rc < 0)
 		return rc;
 	d->is_complete = true;

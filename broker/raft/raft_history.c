@@ -2,63 +2,106 @@
  *
  * Raft takes two logs that have the same epoch at an offset to be equal up to there. That fails
  * once a majority of the voters has been emptied or restored: they use epochs and offsets a second
- * time. So a Fetch also carries two checksums, which cover the batches' timestamps:
+ * time. But no leader continues its epoch after a restart, so the checksum of an epoch's first
+ * batch, which covers the time of the election, identifies all of the epoch and what precedes it.
  *
- *	HistoryId	of the batch at offset 0. Snapshots carry it on, so that it identifies a
- *			history whose log no longer overlaps with the follower's.
- *	LastFetchedCrc	of the follower's last batch, which reveals a fork after a common start.
+ * The lineage lists each epoch with its start offset and that checksum. Snapshots carry it, so it
+ * outlives the log. It is compared wherever a follower would continue with a leader's data:
  *
- * If one differs from the leader's, the fetch acknowledges nothing, and the follower stops
- * (raft_committed.c). 0 is unknown and matches any value: Apache Kafka has neither field, and the
- * snapshot of a recovery (recovery.h) is meant to replace other histories. */
+ *	records		A Fetch has the checksum of the follower's last epoch. If the leader's
+ *			differs, the fetch acknowledges nothing.
+ *	a snapshot	The follower looks for its last committed record in the snapshot's lineage.
+ *
+ * On a contradiction, and never for lack of knowledge, the follower stops (raft_committed.c).
+ * Snapshots of Apache Kafka, of kavka 0.5 and of a recovery (recovery.h) have no lineage. It then
+ * restarts at their last record, with an unknown checksum. */
 #include "base/fault.h"
+#include "base/mem.h"
 #include "raft/raft_int.h"
 
-/* Of the batch that contains `offset`; 0 if the log has no intact one. */
-static int32_t history_crc_at(struct raft *r, int64_t offset)
-{
-	int64_t end_offset = log_end_offset(r->log);
-	struct slice bytes = SLICE_NULL;
-	struct batch b;
-	int32_t crc = 0;
+/* Of a snapshot: 17 KiB, or years of ordinary elections. */
+#define LINEAGE_EPOCHS_MAX 1024
+#define CRC_UNKNOWN 0
 
-	if (offset < log_start_offset(r->log) || offset >= end_offset)
-		return 0;
-	if (log_read_copy(r->log, offset, 1, end_offset, NULL, &bytes, NULL) == 0 &&
-	    batch_parse(&b, bytes.data, bytes.len) == 0 && b.base_offset <= offset &&
-	    batch_crc_ok(&b))
-		crc = (int32_t)b.crc;
-	slice_unref(&bytes);
-	return crc;
+/* The epochs that start before `end_offset`. */
+static struct raft_lineage lineage_before(struct raft_lineage lineage, int64_t end_offset)
+{
+	while (lineage.count > 0 && lineage.epochs[lineage.count - 1].start_offset >= end_offset)
+		lineage.count--;
+	return lineage;
 }
 
-int32_t raft_history_id(struct raft *r)
+static void history_add(struct raft *r, int32_t leader_epoch, int64_t start_offset, int32_t crc)
 {
-	/* Until the first batch is committed, another leader may replace it. */
-	if (r->history_id == 0 && (r->committed.end_offset > 0 || r->high_watermark > 0))
-		r->history_id = history_crc_at(r, 0);
-	return r->history_id;
+	struct raft_lineage *own = &r->lineage;
+
+	own->epochs = grow_array(own->epochs, own->count, &r->lineage_cap, sizeof(*own->epochs));
+	own->epochs[own->count++] = (struct snapshot_header_record_epoch){
+		.leader_epoch = leader_epoch, .start_offset = start_offset, .crc = crc};
 }
 
-void raft_history_describe(struct raft *r, struct fetch_request *m)
+void raft_history_load(struct raft *r, struct snapshot_id id, struct raft_lineage lineage)
 {
-	m->history_id = raft_history_id(r);
-	m->last_fetched_crc = history_crc_at(r, log_end_offset(r->log) - 1);
+	assert(r->lineage.count == 0);
+	for (size_t i = 0; i < lineage.count; i++) {
+		const struct snapshot_header_record_epoch *e = &lineage.epochs[i];
+
+		history_add(r, e->leader_epoch, e->start_offset, e->crc);
+	}
+	if (lineage.count == 0 && id.end_offset > 0)
+		history_add(r, id.epoch, id.end_offset - 1, CRC_UNKNOWN);
 }
 
-static bool history_values_differ(int32_t a, int32_t b)
+void raft_history_append(struct raft *r, const struct batch *b)
 {
-	return a != 0 && b != 0 && a != b;
+	struct raft_lineage *own = &r->lineage;
+	/* No checksum covers the epoch in the batch's header. */
+	int32_t leader_epoch = log_epoch_at(r->log, b->base_offset);
+
+	/* The batch may replace truncated epochs. */
+	*own = lineage_before(*own, b->base_offset);
+	if (own->count == 0 || own->epochs[own->count - 1].leader_epoch < leader_epoch)
+		history_add(r, leader_epoch, b->base_offset,
+			    batch_crc_ok(b) ? (int32_t)b->crc : CRC_UNKNOWN);
 }
 
-bool raft_history_differs(struct raft *r, const struct fetch_request *m, bool epochs_match)
+struct raft_lineage raft_lineage(const struct raft *r, int64_t end_offset, struct arena *arena)
 {
-	int64_t last_offset = m->topics[0].partitions[0].fetch_offset - 1;
+	struct raft_lineage all = lineage_before(r->lineage, end_offset);
+	struct raft_lineage kept = {.count = MIN(all.count, (size_t)LINEAGE_EPOCHS_MAX)};
 
-	if (FAULT(history_unchecked))
-		return false;
-	if (history_values_differ(m->history_id, raft_history_id(r)))
-		return true;
-	return epochs_match &&
-	       history_values_differ(m->last_fetched_crc, history_crc_at(r, last_offset));
+	if (kept.count > 0)
+		kept.epochs = arena_memdup(arena, all.epochs + all.count - kept.count,
+					   kept.count * sizeof(*kept.epochs));
+	return kept;
+}
+
+int32_t raft_history_crc(const struct raft *r, int64_t end_offset)
+{
+	struct raft_lineage own = lineage_before(r->lineage, end_offset);
+
+	return own.count > 0 ? own.epochs[own.count - 1].crc : CRC_UNKNOWN;
+}
+
+enum history_match raft_history_match(const struct raft *r, int64_t end_offset, int32_t crc)
+{
+	int32_t own_crc = raft_history_crc(r, end_offset);
+
+	if (crc == CRC_UNKNOWN || own_crc == CRC_UNKNOWN)
+		return HISTORY_UNKNOWN;
+	return crc == own_crc || FAULT(history_unchecked) ? HISTORY_SAME : HISTORY_OTHER;
+}
+
+enum history_match raft_history_match_committed(const struct raft *r, struct raft_lineage other)
+{
+	other = lineage_before(other, r->committed.end_offset);
+	if (other.count == 0)
+		return HISTORY_UNKNOWN;
+	if (FAULT(lineage_unchecked))
+		return HISTORY_SAME;
+	const struct snapshot_header_record_epoch *last = &other.epochs[other.count - 1];
+
+	if (last->leader_epoch != r->committed.epoch)
+		return HISTORY_OTHER;
+	return raft_history_match(r, r->committed.end_offset, last->crc);
 }

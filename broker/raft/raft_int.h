@@ -83,15 +83,6 @@ struct raft_download {
 	bool is_complete; /* and is being synced */
 };
 
-/* A worker's copy of the log that a snapshot will replace. It may outlive its raft. */
-struct raft_save {
-	struct env_work work;
-	struct raft *raft; /* NULL: closed meanwhile */
-	struct env *env;
-	char *dir;
-	struct err err;
-};
-
 /* A flush on its way: outlives its raft if that is closed meanwhile. */
 struct raft_flush {
 	struct env_work work;
@@ -169,14 +160,14 @@ struct raft {
 	int64_t high_watermark; /* -1: unknown */
 	int64_t leader_high_watermark; /* the highest that a leader has sent; -1: none */
 	struct snapshot_id committed;  /* as far as it ever knew, also before a restart */
-	int64_t saved_end;             /* records below it were saved, or came in a snapshot */
-	int32_t history_id;            /* raft_history_id() */
+	struct raft_lineage lineage;   /* entries beyond the log end are stale */
+	size_t lineage_cap;
+	int64_t unverified_end; /* raft_unverified_end() */
 	int64_t durable_end;    /* below it everything is on this disk; <= log end */
 	int64_t drain_us;       /* leader: when what lingers goes out; INT64_MAX: nothing does */
 	int64_t drained_end;    /* what is below does not linger; unless there is nothing else */
 	size_t linger_bytes;
 	struct raft_flush *flush;
-	struct raft_save *save;
 	int64_t flushed_base;  /* the active segment at the last log_flush() */
 	int64_t checkpoint_us; /* the next log_checkpoint() is not before */
 	int64_t retry_us;      /* after a shortage; INT64_MAX: none */
@@ -229,6 +220,9 @@ MUST_USE int raft_check_snapshot(struct raft *r, struct snapshot_id id, struct e
 /* The same for the downloaded snapshot at `path`, if a recovery (recovery.h) has dropped them. */
 MUST_USE int raft_check_recovery(struct raft *r, struct snapshot_id id, const char *path,
 				 struct err *err);
+/* The same if its lineage contradicts them. */
+MUST_USE int raft_check_lineage(struct raft *r, struct snapshot_id id, struct raft_lineage lineage,
+				struct err *err);
 /* Records that the leader has another history. Always E_CORRUPT. */
 MUST_USE int raft_refuse_history(const struct raft *r, struct err *err);
 /* E_CORRUPT while such a refusal is on disk; -errno. */
@@ -236,10 +230,18 @@ MUST_USE int raft_check_refusal(const struct raft *r, struct err *err);
 
 /* ---- raft_history.c -------------------------------------------------------------------------- */
 
-/* Follower: adds the checksums of its log to a Fetch. */
-void raft_history_describe(struct raft *r, struct fetch_request *m);
-/* Leader: whether they contradict its own. `epochs_match`: the fetch position is valid for Raft. */
-bool raft_history_differs(struct raft *r, const struct fetch_request *m, bool epochs_match);
+enum history_match { HISTORY_UNKNOWN, HISTORY_SAME, HISTORY_OTHER };
+
+/* Fills the empty lineage with a copy of that of snapshot `id`. */
+void raft_history_load(struct raft *r, struct snapshot_id id, struct raft_lineage lineage);
+/* Must see every batch that follows the snapshot, in order. */
+void raft_history_append(struct raft *r, const struct batch *b);
+/* The checksum that identifies the epoch of the record before `end_offset`; 0: unknown. */
+int32_t raft_history_crc(const struct raft *r, int64_t end_offset);
+/* Compares it with that of another log, which has the same epoch there. */
+enum history_match raft_history_match(const struct raft *r, int64_t end_offset, int32_t crc);
+/* Whether the lineage of a snapshot beyond `committed` includes the committed records. */
+enum history_match raft_history_match_committed(const struct raft *r, struct raft_lineage other);
 
 /* ---- raft_fence.c ---------------------------------------------------------------------------- */
 

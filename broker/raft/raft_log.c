@@ -79,6 +79,7 @@ static int raft_scan_batches(struct raft *r, struct slice bytes, int64_t *end, s
 
 	arena_init(&arena);
 	while (rc == 0 && batch_next(&b, &data, &len) > 0) {
+		raft_history_append(r, &b);
 		if (batch_is_control(&b))
 			rc = raft_scan_batch(r, &b, &arena, err);
 		*end = batch_next_offset(&b);
@@ -122,7 +123,7 @@ static int raft_read_snapshot(struct raft *r, struct snapshot_id id, struct err 
 	rc = snapshot_read(r->options.env, path, &arena, &contents, NULL, NULL, err);
 	if (rc == 0) {
 		r->kraft_version = contents.kraft_version;
-		r->history_id = contents.history_id;
+		raft_history_load(r, id, contents.lineage);
 		r->kraft_version_offset = id.end_offset - 1;
 		if (contents.voters)
 			raft_set_voters(r, contents.voters, id.end_offset - 1);
@@ -143,6 +144,7 @@ static int raft_read_quorum(struct raft *r, struct err *err)
 	r->kraft_version = 0;
 	r->kraft_version_offset = -1;
 	r->is_voter = false;
+	r->lineage.count = 0;
 	raft_static_voters(r);
 	if (id.end_offset >= 0)
 		rc = raft_read_snapshot(r, id, err);
@@ -334,6 +336,10 @@ int raft_append_batch(struct raft *r, struct batch_builder *batch, int64_t *last
 		rc = err_set(err, E_INVALID, "the log rejected a batch: %s",
 			     info.error_text ? info.error_text : kafka_error_name(info.error));
 	if (rc == 0) {
+		struct batch b;
+
+		if (batch_parse(&b, bytes.data, bytes.len) == 0)
+			raft_history_append(r, &b);
 		*last_offset = info.last_offset;
 		r->appended_count += (uint64_t)(info.last_offset + 1 - batch->options.base_offset);
 		if (info.has_rolled)

@@ -357,16 +357,9 @@ static int name_list_add(void *ctx, const char *name, bool is_dir)
 	return 0;
 }
 
-static void name_list_fini(struct name_list *list)
+static const char *path_in(struct recovery *r, const char *dir, const char *name)
 {
-	for (size_t i = 0; i < list->count; i++)
-		free(list->items[i]);
-	free(list->items);
-}
-
-static const char *path_in(struct arena *a, const char *dir, const char *name)
-{
-	return arena_printf(a, "%s/%s", dir, name);
+	return arena_printf(&r->arena, "%s/%s", dir, name);
 }
 
 static int copy_bytes(struct env *env, int from, int to)
@@ -387,8 +380,6 @@ static int copy_file(struct env *env, const char *from_path, const char *to_path
 {
 	int from = env->ops->open(env, from_path, ENV_READ);
 
-	if (from == -ENOENT) /* a temporary file of a running node */
-		return 0;
 	if (from < 0)
 		return err_sys(err, from, "%s", from_path);
 	int to = env->ops->open(env, to_path, ENV_WRITE | ENV_CREATE | ENV_EXCLUSIVE);
@@ -400,84 +391,38 @@ static int copy_file(struct env *env, const char *from_path, const char *to_path
 	return rc < 0 ? err_sys(err, rc, "cannot copy %s to %s", from_path, to_path) : 0;
 }
 
-/* Best effort. */
-static void remove_directory(struct env *env, struct arena *a, const char *path)
+/* Copies the log into a stray directory, which no broker opens or removes. Until the copy is
+ * complete, it is named as a deleted one. */
+static int save_log(struct recovery *r, const struct name_list *files, struct err *err)
 {
-	struct name_list files = {0};
-
-	(void)env->ops->list(env, path, name_list_add, &files);
-	for (size_t i = 0; i < files.count; i++)
-		(void)env->ops->unlink(env, path_in(a, path, files.items[i]));
-	(void)env->ops->rmdir(env, path);
-	name_list_fini(&files);
-}
-
-/* Creates `to`, and removes it again after a failure, as the disk may be full. */
-static int copy_directory(struct env *env, struct arena *a, const char *from, const char *to,
-			  struct err *err)
-{
-	struct name_list files = {0};
-	int rc = env->ops->list(env, from, name_list_add, &files);
-
-	if (rc == 0)
-		rc = env_make_dir(env, to);
-	if (rc < 0)
-		err_sys(err, rc, "cannot copy %s to %s", from, to);
-	for (size_t i = 0; rc == 0 && i < files.count; i++)
-		rc = copy_file(env, path_in(a, from, files.items[i]),
-			       path_in(a, to, files.items[i]), err);
-	if (rc < 0)
-		remove_directory(env, a, to);
-	name_list_fini(&files);
-	return rc;
-}
-
-/* Replaces the stray directory `to`. Until the copy is complete, it is named as a deleted one. */
-static int save_log(struct env *env, struct arena *a, const char *from, const char *to,
-		    struct err *err)
-{
-	const char *parent = arena_printf(a, "%.*s", (int)(strrchr(to, '/') - to), to);
-	const char *partial = arena_printf(a, "%.*s-delete", (int)(strrchr(to, '-') - to), to);
-
-	remove_directory(env, a, partial);
-	int rc = copy_directory(env, a, from, partial, err);
-
-	if (rc < 0)
-		return rc;
-	rc = env->ops->fsync_dir(env, partial);
-	if (rc == 0) {
-		remove_directory(env, a, to);
-		rc = env->ops->rename(env, partial, to);
-	}
-	if (rc == 0)
-		rc = env->ops->fsync_dir(env, parent);
-	return rc < 0 ? err_sys(err, rc, "%s", to) : 0;
-}
-
-int recovery_save_replaced_log(struct env *env, const char *log_path, struct err *err)
-{
-	struct arena arena;
-
-	arena_init(&arena);
-	const char *to = arena_printf(&arena, "%s." REPLACED_LOG_ID "-stray", log_path);
-	int rc = save_log(env, &arena, log_path, to, err);
-
-	arena_fini(&arena);
-	return rc;
-}
-
-static int save_old_log(struct recovery *r, struct err *err)
-{
+	struct env *env = r->env;
 	char name[LOG_DIR_NAME_MAX];
 
-	log_dir_suffixed_name(r->env, METADATA_TOPIC "-0", "stray", name);
-	r->saved_path = path_in(&r->arena, r->dir->path, name);
-	return save_log(r->env, &r->arena, r->log_path, r->saved_path, err);
+	log_dir_suffixed_name(env, METADATA_TOPIC "-0", "delete", name);
+	const char *partial = path_in(r, r->dir->path, name);
+	int rc = env_make_dir(env, partial);
+
+	if (rc < 0)
+		return err_sys(err, rc, "%s", partial);
+	for (size_t i = 0; i < files->count; i++) {
+		rc = copy_file(env, path_in(r, r->log_path, files->items[i]),
+			       path_in(r, partial, files->items[i]), err);
+		if (rc < 0)
+			return rc;
+	}
+	log_dir_suffixed_name(env, METADATA_TOPIC "-0", "stray", name);
+	r->saved_path = path_in(r, r->dir->path, name);
+	rc = env->ops->fsync_dir(env, partial);
+	if (rc == 0)
+		rc = env->ops->rename(env, partial, r->saved_path);
+	if (rc == 0)
+		rc = env->ops->fsync_dir(env, r->dir->path);
+	return rc < 0 ? err_sys(err, rc, "%s", r->saved_path) : 0;
 }
 
 static int write_old_controllers(struct recovery *r, struct err *err)
 {
-	const char *path = path_in(&r->arena, r->log_path, OLD_CONTROLLERS_FILE);
+	const char *path = path_in(r, r->log_path, OLD_CONTROLLERS_FILE);
 	const char *text = arena_printf(&r->arena, "%" PRId64 "\n", env_wall_ms(r->env) + FENCE_MS);
 
 	for (size_t i = 0; i < r->old_controller_count; i++)
@@ -496,8 +441,7 @@ static int remove_log(struct recovery *r, const struct name_list *files, struct 
 		/* That file has been replaced, and with it any temporary file of a crashed run. */
 		if (strncmp(files->items[i], OLD_CONTROLLERS_FILE, strlen(OLD_CONTROLLERS_FILE)) !=
 		    0)
-			rc = r->env->ops->unlink(r->env,
-						 path_in(&r->arena, r->log_path, files->items[i]));
+			rc = r->env->ops->unlink(r->env, path_in(r, r->log_path, files->items[i]));
 	if (rc == 0)
 		rc = r->env->ops->fsync_dir(r->env, r->log_path);
 	return rc < 0 ? err_sys(err, rc, "cannot remove the old files of %s", r->log_path) : 0;
@@ -515,14 +459,16 @@ int recovery_commit(struct recovery *r, struct err *err)
 	if (rc < 0)
 		err_sys(err, rc, "%s", r->log_path);
 	if (rc == 0)
-		rc = save_old_log(r, err);
+		rc = save_log(r, &files, err);
 	if (rc == 0)
 		rc = write_old_controllers(r, err);
 	if (rc == 0)
 		rc = write_snapshot(r, err);
 	if (rc == 0)
 		rc = remove_log(r, &files, err);
-	name_list_fini(&files);
+	for (size_t i = 0; i < files.count; i++)
+		free(files.items[i]);
+	free(files.items);
 	return rc;
 }
 

@@ -91,11 +91,6 @@ MUST_USE int recovery_choose(struct recovery *r, int32_t node_id, struct err *er
  * repeated. -errno. */
 MUST_USE int recovery_commit(struct recovery *r, struct err *err);
 
-#define REPLACED_LOG_ID "00000000000000000000000000000000"
-/* Copies a metadata log to LOG_PATH.REPLACED_LOG_ID-stray, which no broker opens, in place of the
- * previous copy. Blocks; any thread. -errno. */
-MUST_USE int recovery_save_replaced_log(struct env *env, const char *log_path, struct err *err);
-
 /* Whether the value of a metadata record is the note of a recovery that has dropped records which
  * this node has committed, without comparing them. Then `kept` is where the source's log ended. */
 bool recovery_drops(struct slice value, int32_t node_id, struct snapshot_id committed,

@@ -52,25 +52,6 @@ static bool closed_has_directory(const struct partition *p)
 	return has;
 }
 
-/* Whether the image may come from controllers that were restored from a backup. Raft detects that
- * unless a snapshot replaces the log, and it takes a restart, which changes their incarnations. */
-static bool image_may_be_restored(const struct image *before, const struct image *after)
-{
-	const struct image_controller *c = image_controller_next(after, -1);
-
-	if (!before || !snapshot_is_between(before, after))
-		return false;
-	if (!c) /* they register only from metadata.version 3.7 on */
-		return true;
-	for (; c; c = image_controller_next(after, c->id)) {
-		const struct image_controller *old = image_controller(before, c->id);
-
-		if (!old || !uuid_eq(old->incarnation_id, c->incarnation_id))
-			return true;
-	}
-	return false;
-}
-
 /* Keeps the directory, as a starting broker does. Takes `log`, which may be NULL. */
 static void apply_set_aside(const struct partition *p, struct log *log)
 {
@@ -86,7 +67,8 @@ static void apply_remove_directory(struct apply *a, struct partition *p, struct 
 {
 	struct err err = {0};
 
-	if (image_may_be_restored(a->set->image, a->image))
+	/* Controllers that have lost metadata lack partitions that were never deleted. */
+	if (a->set->image && snapshot_is_unverified_between(a->set->image, a->image))
 		apply_set_aside(p, log);
 	/* Coordinators look for theirs at once, also when they come back. */
 	else if (!log || !topic_is_internal(p->topic))

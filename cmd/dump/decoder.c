@@ -305,7 +305,7 @@ static int control_message(struct decoder *d, const char *title, const struct me
 	json = message_to_json(m, message_has_version(m, version) ? version : 0, msg, 0, err);
 	if (!json)
 		return err->code;
-	json_object_del(json, "historyId"); /* kavka's tagged field, which Apache's tool omits */
+	json_object_del(json, "lineage"); /* kavka's tagged field, which Apache's tool omits */
 	out_printf(&d->value, " %s ", title);
 	json_text(&d->value, json);
 	json_decref(json);

@@ -292,6 +292,46 @@ has_records()
 	[ "$(grep -cE '"tombstoneOffset":[0-9]{1,9}\b' records)" -eq 1 ]
 }
 
+# Whether node 1's oldest metadata snapshot, where its log starts, is beyond that offset.
+has_expired()
+{
+	local snapshots=(data1/__cluster_metadata-0/*.checkpoint)
+	local name=${snapshots[0]##*/}
+
+	[ "${name%-*}" -gt "$1" ]
+}
+
+@test "lost metadata: a broker refuses a restored controller whose log has expired since" {
+	local end voters=controller.quorum.voters=1@127.0.0.1:${PORTS[0]}
+
+	node_write 1 controller "CONTROLLER://127.0.0.1:${PORTS[0]}" "$voters"
+	node_write 2 broker "PLAINTEXT://127.0.0.1:${PORTS[1]}" "$voters"
+	node_format 1
+	node_format 2
+	node_start 1
+	wait_for 120 has_registered_controller
+	node_end TERM 1
+	cp -r data1 backup
+	node_start 1 2
+	BROKER=127.0.0.1:${PORTS[1]}
+	k wait --brokers 1 --timeout 120s
+	k topics create late --wait
+	seq 10 | k producer late
+	node_end TERM 2
+	node_end TERM 1
+
+	end=$(awk '{ print $1 + 0 }' data1/__cluster_metadata-0/committed-offset)
+	rm -r data1
+	mv backup data1
+	printf '%s\n' metadata.max.idle.interval.ms=20 metadata.max.retention.bytes=1 \
+		metadata.log.max.record.bytes.between.snapshots=1000 >>1.properties
+	node_start 1
+	wait_for 120 has_expired "$end"
+	run -1 timeout 60 "$KAVKA_BIN" broker 2.properties
+	out_has "has another history"
+	[ -d data2/late-0 ]
+}
+
 @test "corrupt metadata: each refusal names a step that works" {
 	local voters=controller.quorum.voters=1@127.0.0.1:${PORTS[0]}
 	local snapshot=__cluster_metadata-0/00000000000000000001-0000000001.checkpoint

@@ -185,7 +185,7 @@ void node_start(struct node *n)
 		.fetch_snapshot_max_bytes = 300,
 		.segment_bytes = 8 * 1024,
 		.segment_ms = 1 << 30,
-		.retention_bytes = 24 * 1024,
+		.retention_bytes = c->histories ? 0 : 24 * 1024,
 		.retention_ms = 1 << 30,
 		.wake = node_wake,
 		.send = node_send,
@@ -215,6 +215,8 @@ void node_start(struct node *n)
 		return;
 	}
 	n->applied = MAX(raft_log_start(n->raft), 0);
+	if (c->histories)
+		histories_load_snapshot(n);
 	say_debug("%.3f node %u is up: epoch %d, log %" PRId64 "..%" PRId64
 		  ", newest snapshot %" PRId64 "-%d",
 		  (double)world_now_us(&c->world) / 1e6, n->index + 1, raft_epoch(n->raft),
@@ -237,9 +239,7 @@ void node_crash(struct node *n, const char *why)
 		       n->index + 1, why);
 	c->crashes++;
 	n->raft = NULL;
-	if (c->histories)
-		sim_disk_kill(n->disk);
-	else
+	if (!c->histories) /* there it is a shutdown, unless the power is off already */
 		sim_disk_crash(n->disk);
 	while (n->works) {
 		struct work *w = n->works;
@@ -307,16 +307,23 @@ void node_snapshot(struct node *n)
 	struct snapshot_id id = {n->applied, n->applied_epoch};
 	struct snapshot_header header = {.now_ms = node_wall_ms(&n->env),
 					 .kraft_version = raft_kraft_version(n->raft),
-					 .history_id = raft_history_id(n->raft),
 					 .voters = raft_voters_at(n->raft, id.end_offset)};
 	struct snapshot_writer w;
+	struct arena arena;
 	struct err err = {0};
 	int rc;
 
 	if (id.end_offset <= 0 || id.end_offset <= raft_latest_snapshot(n->raft).end_offset ||
 	    id.end_offset > raft_high_watermark(n->raft))
 		return;
-	if (snapshot_writer_open(&w, &n->env, raft_dir(n->raft), id, &header, &err) < 0) {
+	arena_init(&arena);
+	if (!n->cluster->is_mixed || n->index % 2 == 0)
+		header.lineage = raft_lineage(n->raft, id.end_offset, &arena);
+	if (n->cluster->histories)
+		header.last_timestamp_ms = histories_state(n);
+	rc = snapshot_writer_open(&w, &n->env, raft_dir(n->raft), id, &header, &err);
+	arena_fini(&arena);
+	if (rc < 0) {
 		node_crash(n, "snapshot");
 		return;
 	}

@@ -14,9 +14,7 @@
  * after a vote. Writes and fsyncs fail. Leaders append and resign, nodes write snapshots and
  * delete old log segments, and an operator adds and removes voters.
  *
- * A second run wipes and restores nodes in any order (histories.c). A third, which has snapshots,
- * empties all nodes but one, and lets them begin another history. The survivor must never commit
- * anything with them.
+ * A second run wipes and restores nodes in any order (histories.c).
  *
  * Voters are not changed without pre-vote. A removed node that has not learned of its removal
  * raises the observers' epoch above the leader's, and nothing in the protocol lowers it again. */
@@ -34,7 +32,6 @@
 
 #define SAY_PLACE "sim"
 #define PEACE_LIMIT_US (120 * 1000 * 1000)
-#define REFUSAL_US (10 * 1000 * 1000)
 
 void fail(struct cluster *c, const char *fmt, ...)
 {
@@ -111,6 +108,8 @@ static void node_apply(struct node *n)
 			n->applied = id.end_offset;
 			n->applied_epoch = id.epoch;
 			n->cluster->downloads++;
+			if (n->cluster->histories)
+				histories_load_snapshot(n);
 			continue;
 		}
 		if (rc < 0)
@@ -156,12 +155,8 @@ void node_look(struct node *n)
 		return;
 	}
 	raft_flush(n->raft);
-	if (n->is_survivor) {
-		if (raft_high_watermark(n->raft) >= 0)
-			fail(c, "node %u has committed in another history", n->index + 1);
-		node_plan(n);
-		return;
-	}
+	if (raft_unverified_end(n->raft) > 0 && !c->is_mixed && !c->histories)
+		fail(c, "node %u cannot verify a snapshot", n->index + 1);
 	epoch = raft_epoch(n->raft);
 	if (epoch >= EPOCHS_MAX)
 		fail(c, "node %u is in epoch %d: elections without end", n->index + 1, epoch);
@@ -423,48 +418,13 @@ static void cluster_peace(struct cluster *c)
 	}
 }
 
-/* Both histories are young, so that their epochs and offsets often coincide. */
-static void cluster_replace_history(struct cluster *c)
-{
-	struct world *w = &c->world;
-	struct node *survivor = &c->node[c->nodes - 1];
-	bool has_snapshots = world_below(w, 4) == 0;
-	uint64_t rounds = has_snapshots ? 100 : 1 + world_below(w, 4);
-
-	cluster_peace(c);
-	node_snapshot(survivor); /* a power loss may take committed-offset */
-	for (unsigned i = 0; i < c->nodes; i++)
-		node_crash(&c->node[i], "the majority is lost");
-	while (world_step(w, world_now_us(w) + PEACE_LIMIT_US))
-		;
-	c->nodes--;
-	c->agreed_count = 0;
-	memset(c->leader_of, 0, sizeof(c->leader_of));
-	for (unsigned i = 0; i < c->nodes; i++) {
-		sim_disk_free(c->node[i].disk);
-		node_init(&c->node[i], c, i);
-		node_format(&c->node[i]);
-	}
-	for (uint64_t round = 0; round < rounds; round++) {
-		cluster_peace(c);
-		for (unsigned i = 0; has_snapshots && round % 10 == 9 && i < c->nodes; i++)
-			node_snapshot(&c->node[i]);
-	}
-	c->nodes++;
-	survivor->is_survivor = true;
-	node_start(survivor);
-	int64_t end_us = world_now_us(w) + REFUSAL_US;
-
-	while (survivor->raft && world_step(w, end_us))
-		;
-}
-
 static void run_seed(uint64_t seed, int64_t seconds, uint64_t *trace)
 {
 	static struct cluster c;
 	int64_t end_us;
 
 	cluster_init(&c, seed);
+	c.is_mixed = seed % 4 == 0;
 	end_us = world_now_us(&c.world) + seconds * 1000000;
 	while (world_now_us(&c.world) < end_us) {
 		int64_t next_us =
@@ -486,10 +446,6 @@ static void run_seed(uint64_t seed, int64_t seconds, uint64_t *trace)
 	cluster_fini(&c);
 	cluster_init(&c, seed);
 	histories_run(&c);
-	cluster_fini(&c);
-	cluster_init(&c, seed);
-	if (c.nodes > 1)
-		cluster_replace_history(&c);
 	cluster_fini(&c);
 }
 

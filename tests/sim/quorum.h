@@ -33,7 +33,6 @@ struct node {
 	struct work *works;        /* under way */
 	int64_t up_at_us;          /* when it is started again */
 	bool is_doomed;            /* loses power at the end of this event */
-	bool is_survivor;          /* of a history that the others have lost */
 };
 
 /* One of the batches that some node called agreed. */
@@ -48,6 +47,7 @@ struct cluster {
 	unsigned voters, nodes; /* the rest observes */
 	bool is_static;         /* kraft.version 0 */
 	bool knows_pre_vote;
+	bool is_mixed; /* every other node writes snapshots without a lineage */
 	bool is_peaceful;
 	uint32_t disk_fault, fsync_fault;
 	uint32_t vote_crash; /* power goes right after a vote */
@@ -101,6 +101,9 @@ void append_some(struct node *n);
 /* histories.c */
 void histories_run(struct cluster *c);
 void histories_check_batch(struct node *n, const struct batch *b); /* that `n` has committed */
+/* What `n` has applied. Snapshots have no records, and store this as their timestamp instead. */
+int64_t histories_state(const struct node *n);
+void histories_load_snapshot(struct node *n); /* the newest, if any */
 void histories_check_log(const struct node *n);
 
 #endif

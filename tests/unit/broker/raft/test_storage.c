@@ -83,6 +83,11 @@ static int64_t world_mono_us(struct env *env UNUSED)
 	return w.now_us;
 }
 
+static int64_t world_wall_ms(struct env *env UNUSED)
+{
+	return w.now_us / 1000;
+}
+
 static void world_random(struct env *env UNUSED, void *data, size_t len)
 {
 	memset(data, 0x5a, len);
@@ -391,18 +396,80 @@ static void test_a_snapshot_proves_its_records_committed(void **state UNUSED)
 	world_end();
 }
 
-static void test_a_log_that_a_snapshot_replaces_is_saved(void **state UNUSED)
+static void voter_restart(void)
 {
-	world_begin(1 << 20);
-	diverge((struct snapshot_id){20, 2});
-	node_shell(&w.broker, "cp *.log ../expected");
-	/* It replaces the copy of an earlier absence. */
-	node_shell(&w.broker, "d=$PWD.$(printf %032d 0)-stray && mkdir $d && touch $d/old.log");
-	assert_int_equal(node_open(&w.broker), 0);
-	replicate(1);
-	assert_int_equal(raft_log_start(w.broker.raft), 20);
-	node_shell(&w.broker, "cmp ../expected ../*-stray/*.log");
-	world_end();
+	node_close(&w.voter);
+	w.now_us += 1000;
+	assert_int_equal(node_open(&w.voter), 0);
+	assert_int_equal(raft_tick(w.voter.raft, &(struct err){0}), 0);
+	assert_int_equal(raft_role(w.voter.raft), RAFT_LEADER);
+}
+
+/* While the broker is closed, the voter goes on and replaces its whole log by a snapshot. */
+static void voter_advance(int epoch_count)
+{
+	struct snapshot_header header = {.now_ms = 1};
+	const struct image *image = image_empty();
+
+	for (int i = 0; i < epoch_count; i++)
+		voter_restart();
+	for (int i = 0; i < RECORDS; i++)
+		assert_true(try_append());
+	struct raft *r = w.voter.raft;
+	struct snapshot_id id = {raft_log_end(r), raft_epoch(r)};
+
+	header.lineage = raft_lineage(r, id.end_offset, &w.arena);
+	assert_int_equal(snapshot_write_image(&w.voter.env, raft_dir(r), id, &header, image, NULL),
+			 0);
+	image_unref(image);
+	node_close(&w.voter);
+	node_shell(&w.voter, "rm *.log *index *.snapshot leader-*");
+	voter_restart();
+}
+
+/* The broker's last record is in the backup's last epoch, or in one whose number is used again. */
+static void test_a_snapshot_of_a_restored_voter_is_refused(void **state UNUSED)
+{
+	for (int reuses_epoch = 0; reuses_epoch < 2; reuses_epoch++) {
+		world_begin(1 << 20);
+		w.ops.wall_ms = world_wall_ms;
+		replicate(1);
+		node_shell(&w.voter, "cp -r . ../backup");
+		if (reuses_epoch) {
+			world_stop();
+			voter_restart();
+			assert_int_equal(node_open(&w.broker), 0);
+		}
+		replicate(1);
+		world_step();
+		world_stop();
+		node_shell(&w.voter, "rm * && cp ../backup/* .");
+		voter_advance(1);
+		assert_int_equal(node_open(&w.broker), 0);
+		expect_refusal("another history");
+		world_end();
+	}
+}
+
+static void test_a_snapshot_is_verified_as_far_as_its_lineage_reaches(void **state UNUSED)
+{
+	for (int has_lineage = 0; has_lineage < 2; has_lineage++) {
+		world_begin(1 << 20);
+		replicate(2);
+		world_step();
+		if (!has_lineage)
+			node_write_snapshot(&w.voter, (struct snapshot_id){3, 1});
+		world_stop();
+		voter_advance(2);
+		voter_advance(2);
+		assert_int_equal(node_open(&w.broker), 0);
+		replicate(1);
+		int64_t start = raft_log_start(w.broker.raft);
+
+		assert_true(start > 0);
+		assert_int_equal(raft_unverified_end(w.broker.raft), has_lineage ? 0 : start);
+		world_end();
+	}
 }
 
 static void test_the_committed_offset_of_another_log_is_ignored(void **state UNUSED)
@@ -572,7 +639,8 @@ int main(void)
 		cmocka_unit_test(test_a_shortage_passes),
 		cmocka_unit_test(test_committed_records_survive_restarts),
 		cmocka_unit_test(test_a_snapshot_proves_its_records_committed),
-		cmocka_unit_test(test_a_log_that_a_snapshot_replaces_is_saved),
+		cmocka_unit_test(test_a_snapshot_of_a_restored_voter_is_refused),
+		cmocka_unit_test(test_a_snapshot_is_verified_as_far_as_its_lineage_reaches),
 		cmocka_unit_test(test_the_committed_offset_of_another_log_is_ignored),
 		cmocka_unit_test(test_a_shortage_during_a_truncation_passes),
 		cmocka_unit_test(test_nothing_is_committed_in_a_segment_whose_name_is_not_durable),

@@ -7,7 +7,6 @@
 
 #include <cmocka.h>
 
-#include "metadata/features.h"
 #include "metadata/snapshot.h"
 #include "unit/broker/cold_disk.h"
 #include "unit/broker/replica/world.h"
@@ -306,18 +305,8 @@ static void test_sets_strays_aside(void **state)
 	assert_true(world_has_dir(w, 0, "orders-0$"));
 }
 
-static void register_controller(struct world *w, struct uuid incarnation_id)
-{
-	struct register_controller_record r;
-
-	WIRE_INIT(register_controller_record, &r);
-	r.controller_id = 3000;
-	r.incarnation_id = incarnation_id;
-	world_replay(w, REGISTER_CONTROLLER_RECORD, &r);
-}
-
 /* The snapshot lacks later-0 and orders-1. */
-static void load_smaller_snapshot(struct world *w, bool has_controller_restarted)
+static void load_smaller_snapshot(struct world *w, bool is_unverified)
 {
 	struct env *env = &w->env;
 	const struct snapshot_header header = {.now_ms = 1};
@@ -325,12 +314,8 @@ static void load_smaller_snapshot(struct world *w, bool has_controller_restarted
 	struct snapshot_contents contents;
 	const struct image *image;
 
-	world_metadata_version(w, METADATA_3_7_IV0);
-	register_controller(w, world_id(8));
 	orders(w, 1, 1);
 	assert_int_equal(snapshot_write_image(env, w->root, id, &header, w->image, NULL), 0);
-	if (has_controller_restarted)
-		register_controller(w, world_id(9));
 	world_partition(w, world_id(1), 1, 1, 1);
 	world_topic(w, "later", world_id(2));
 	world_partition(w, world_id(2), 0, 1, 1);
@@ -341,17 +326,18 @@ static void load_smaller_snapshot(struct world *w, bool has_controller_restarted
 			 0);
 	delta_reset(&w->delta, image);
 	image_unref(image);
+	w->delta.image.unverified_end = is_unverified ? id.end_offset : 0;
 	w->offset = id.end_offset;
 	world_apply(w);
 }
 
-static void test_deletes_what_a_snapshot_of_the_same_controllers_lacks(void **state)
+static void test_deletes_what_a_verified_snapshot_lacks(void **state)
 {
 	load_smaller_snapshot(*state, false);
 	assert_true(world_has_dir(*state, 0, "later-0.*-delete$"));
 }
 
-static void test_keeps_what_a_snapshot_lacks(void **state)
+static void test_keeps_what_an_unverified_snapshot_lacks(void **state)
 {
 	struct world *w = *state;
 
@@ -870,8 +856,8 @@ int main(void)
 		ONE(test_deletes_topics),
 		ONE(test_a_new_topic_of_the_name_starts_empty),
 		ONE(test_sets_strays_aside),
-		ONE(test_deletes_what_a_snapshot_of_the_same_controllers_lacks),
-		ONE(test_keeps_what_a_snapshot_lacks),
+		ONE(test_deletes_what_a_verified_snapshot_lacks),
+		ONE(test_keeps_what_an_unverified_snapshot_lacks),
 		ONE(test_takes_new_configs),
 		ONE(test_lists_offsets),
 		ONE(test_deletes_records_only_where_it_may),
