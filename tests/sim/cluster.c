@@ -210,7 +210,8 @@ static void sim_init(struct sim *s, uint64_t seed)
 	if (strcmp(program->name, "sim_tiered") == 0)
 		s->store = sim_store_new(s);
 	is_combined = world_below(w, 2);
-	s->is_dynamic = world_below(w, 2);
+	/* Enough of the first seeds must reach scenario_unclean_election(). */
+	s->is_dynamic = world_below(w, 2) && seed % 10 != 3;
 	s->nodes = is_combined ? 3 + (unsigned)world_below(w, 2) : 5;
 	s->shards = 1 + (unsigned)world_below(w, SIM_SHARDS_MAX);
 	w->faults = (struct world_faults){.loss = (uint32_t)world_below(w, 50000),
