@@ -237,11 +237,13 @@ static int order_arguments(struct making *m, json_t *arguments, struct err *err)
 	json_array_foreach(arguments, i, value)
 	{
 		const char *text = value_text(m->arena, value);
+		bool names_lesson =
+			order_is_lesson(row) || (i == 0 && strcmp(row->command, "lab grade") == 0);
 		int rc;
 
 		if (!text || (*text == '-' && !order_is_for_service(row)))
 			return err_set(err, E_INVALID, "arguments: expected strings");
-		if (order_is_lesson(row) && !lesson_is_built_in(m->arena, text) &&
+		if (names_lesson && !lesson_is_built_in(m->arena, text) &&
 		    !lesson_is_assigned(m->place, text))
 			return err_set(err, E_INVALID,
 				       "'%s' is not a built-in lesson, and is not assigned (kavka "

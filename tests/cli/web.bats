@@ -381,6 +381,8 @@ looks()
 	for lesson in private ./private "$PWD/private" 99; do
 		runs "{\"command\":\"lab lesson\",\"arguments\":[\"$lesson\"]}" 400
 		has '.error | test("not a built-in lesson")'
+		runs "{\"command\":\"lab grade\",\"arguments\":[\"$lesson\"]}" 400
+		has '.error | test("not a built-in lesson")'
 	done
 	for lesson in keys 2; do
 		runs "{\"command\":\"lab lesson\",\"arguments\":[\"$lesson\"]}"

@@ -1,4 +1,4 @@
-/* The students of a lab: their progress in the lessons, their partitions and their passwords. */
+/* The students of a lab: their progress in the lessons, their grades, partitions and passwords. */
 import { openDialog, openNotice } from "./dialog.js";
 import { el, setText } from "./dom.js";
 import { cluster, run } from "./server.js";
@@ -70,10 +70,56 @@ function lessonColumn({ lesson, steps }) {
 	return [lesson, (student) => student.done[lesson] ?? 0, steps ? bar : String];
 }
 
+function gradeTable({ ids }) {
+	return table({
+		label: "Grades",
+		key: ({ lesson, user }) => `${lesson} ${user}`,
+		columns: [
+			["Lesson", (grade) => grade.lesson],
+			["Name", (grade) => grade.name],
+			["Passed", (grade) => `${grade.passed}/${grade.graded}`],
+			["Status", (grade) => grade.status],
+			...ids.map(({ title }, i) => [title, (grade) => grade.ids[i].value, String, "minor"]),
+		],
+	});
+}
+
+/* Fills `node` while it is on the page. Each student has a command of their own, since a whole class
+ * may exceed the time limit of one. */
+async function showGrades(node, lessons, students) {
+	const status = el("p.rest", { role: "status" }, "Grading…");
+	const grades = [];
+	let list = null;
+
+	node.append(el("h2", "Grades"), status);
+	for (const { lesson } of lessons) {
+		for (const { user } of students) {
+			if (!node.isConnected) return;
+			/* A grade with the status "unknown" comes with a failure. */
+			const result = await run({ command: "lab grade", arguments: [lesson, user] }).catch(
+				(problem) => problem,
+			);
+			const grade = result.output?.[0];
+
+			if (!grade) {
+				node.append(el("p.error", { role: "alert" }, `${lesson}: ${result.message}`));
+				break;
+			}
+			if (!list) node.append((list = gradeTable(grade)).node);
+			grades.push(grade);
+			list.update(grades);
+		}
+	}
+	status.remove();
+}
+
 export function classView() {
 	const error = el("p.error", { role: "alert" });
 	const place = el("div");
 	const limitAll = button("Limit partitions", () => limitPartitions(null, load));
+	const grading = button("Grade", toggleGrades);
+	const grades = el("div");
+	const buttons = el("div.buttons", grading, limitAll);
 	const timer = setInterval(() => pending === 0 && load(), REFRESH_MS);
 	let lessons = null;
 	let students = [];
@@ -81,6 +127,17 @@ export function classView() {
 	let begun = null; /* the lessons that `list` has columns for */
 	let pending = 0;
 	let loadCount = 0;
+
+	const assigned = () => lessons.filter((lesson) => lesson.assigned);
+
+	/* Only on request: this view may be on the projector. */
+	function toggleGrades() {
+		if (grades.firstChild) grades.replaceChildren();
+		else showGrades(grades.appendChild(el("section")), assigned(), students);
+		place.hidden = Boolean(grades.firstChild);
+		setText(grading, place.hidden ? "Hide grades" : "Grade");
+		shellShow(place.hidden ? { command: "lab grade" } : order);
+	}
 
 	function actions(user) {
 		const student = () => students.find((one) => one.user === user);
@@ -136,6 +193,7 @@ export function classView() {
 			if (number === loadCount) students = output;
 			setText(error, "");
 			limitAll.hidden = false;
+			grading.hidden = assigned().length === 0 && !place.hidden;
 			draw();
 		} catch (problem) {
 			setText(error, problem.message);
@@ -143,12 +201,12 @@ export function classView() {
 		pending--;
 	}
 
-	limitAll.hidden = true;
+	limitAll.hidden = grading.hidden = true;
 	shellShow(order);
 	load();
 	return {
 		title: "Class",
-		node: el("div.class", el("header.head", el("h1", "Class"), limitAll), error, place),
+		node: el("div.class", el("header.head", el("h1", "Class"), buttons), error, grades, place),
 		tell: draw,
 		close: () => clearInterval(timer),
 	};

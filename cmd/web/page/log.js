@@ -1,6 +1,7 @@
 /* The Log view of a topic: the end of each partition, live. */
 import { el, setAttribute, setText, showEach } from "./dom.js";
-import { cellBox, cellDescription, keyColours } from "./log_cell.js";
+import { recordWidth } from "./log_axis.js";
+import { cellBox, cellDescription, cellWidth, keyColours } from "./log_cell.js";
 import { partitionRow } from "./log_row.js";
 import { about, cluster, fault, followLog } from "./server.js";
 import { shellShow } from "./shell.js";
@@ -82,6 +83,16 @@ function appendTracker() {
 		last.ids = new Map([...last.ids].filter(([, at]) => isRecent(at)));
 		return isRecent(last.at) ? [...last.ids.keys()] : null;
 	};
+}
+
+/* Records are equally wide in all rows, so that the rows can be compared. */
+function commonWidth(partitions, slots) {
+	return recordWidth(
+		slots,
+		partitions.flatMap(({ entries }) => entries.map(cellWidth)),
+		Math.max(1, ...partitions.map(({ entries }) => entries.length)),
+		partitions.some(({ entries, logStartOffset }) => entries[0]?.offset > logStartOffset),
+	);
 }
 
 function noticeOf({ error, partitionCount, partitions }) {
@@ -227,7 +238,8 @@ export function logPart({ topic, query }) {
 		const { log } = shown;
 		const groups = drawGroupChoice(shown.groups);
 		const hues = colours(log.partitions.flatMap(({ entries }) => entries));
-		const slots = Math.floor(ruler.clientWidth / ruler.firstChild.offsetWidth) || 0;
+		const slots = ruler.clientWidth / ruler.firstChild.getBoundingClientRect().width || 0;
+		const width = commonWidth(log.partitions, slots);
 
 		drawPages(log);
 		drawStatus();
@@ -246,6 +258,7 @@ export function logPart({ topic, query }) {
 					groups: groups.map((group) => groupOnPartition(group, index)),
 					hues,
 					slots,
+					width,
 					selected,
 					focus: isPaused ? selected : undefined,
 				};

@@ -3,7 +3,7 @@ import { el, setAttribute, setText } from "./dom.js";
 import { bytes, count, moment } from "./words.js";
 
 const HUES = [250, 60, 150, 330, 100, 200, 20, 290];
-const LABEL_CHARACTERS = 8;
+const SLOT_CHARACTERS = 9; /* of a key; the border of a cell takes one */
 
 /* Returns a function of the entries in view, which gives a Map from key hash to hue. A key keeps
  * its hue while it is in view, and shares it only if all are taken. Starting from the hash makes
@@ -32,12 +32,21 @@ export function keyColours() {
 const excerptText = ({ text, hex }) => text ?? `0x${hex}`;
 
 /* Keys often differ only at their end. */
-function keyLabel(key) {
+function keyLabel(key, slots) {
 	if (key === null) return "no key";
 	const characters = [...excerptText(key)];
+	const room = Math.round(slots * SLOT_CHARACTERS) - 1;
+	const tail = Math.floor(room / 2);
 
-	if (characters.length <= LABEL_CHARACTERS || key.truncated) return excerptText(key) || '""';
-	return `${characters.slice(0, 3).join("")}…${characters.slice(-4).join("")}`;
+	if (characters.length <= room || key.truncated) return excerptText(key) || '""';
+	return `${characters.slice(0, room - tail - 1).join("")}…${characters.slice(-tail).join("")}`;
+}
+
+/* The slots that an entry needs to show its key and value in full. */
+export function cellWidth({ key, value }) {
+	const lengths = [key, value].map((excerpt) => (excerpt ? excerptText(excerpt).length : 0));
+
+	return (Math.max(...lengths) + 1) / SLOT_CHARACTERS;
 }
 
 function excerptDescription(name, excerpt) {
@@ -95,10 +104,12 @@ export function cellDescription(cell) {
 }
 
 /* The second line names a special state, so that none is indicated by colour alone. */
-function recordLines({ key, value, transaction }) {
-	if (transaction === "aborted" || transaction === "pending") return [keyLabel(key), transaction];
-	if (value === null) return [keyLabel(key), key ? "tombstone" : "null"];
-	return [keyLabel(key), excerptText(value)];
+function recordLines({ key, value, transaction, slots = 1 }) {
+	const label = keyLabel(key, slots);
+
+	if (transaction === "aborted" || transaction === "pending") return [label, transaction];
+	if (value === null) return [label, key ? "tombstone" : "null"];
+	return [label, excerptText(value) + (value.truncated ? "…" : "")];
 }
 
 function cellLines(cell) {

@@ -5,8 +5,6 @@ import { logAxis } from "./log_axis.js";
 import { cellBox, cellDescription } from "./log_cell.js";
 import { count, rate } from "./words.js";
 
-const SLOTS_MIN = 8;
-
 function place(node, positions) {
 	for (const [name, x] of Object.entries(positions)) node.style.setProperty(`--${name}`, x);
 }
@@ -30,12 +28,14 @@ function cellsOf({ ranges }, entries) {
 
 	return ranges.flatMap(({ kind, from, to, isFolded, slots, x }) => {
 		if (isFolded) return [{ id: kind, kind, offset: from, length: to - from, x, slots }];
+		const width = slots / (to - from);
+
 		return Array.from({ length: to - from }, (_, i) => ({
 			...(read.get(from + i) ?? { kind: kind === "shown" ? "unread" : kind }),
 			id: from + i,
 			offset: from + i,
-			x: x + i,
-			slots: 1,
+			x: x + i * width,
+			slots: width,
 		}));
 	});
 }
@@ -116,7 +116,7 @@ function producersText(ids) {
 	return ids.length > 1 ? `${ids.length} producers` : `producer ${ids[0] ?? "without id"}`;
 }
 
-/* { node, update({ partition, groups, hues, slots, selected, focus }) }; see log.js.
+/* { node, update({ partition, groups, hues, slots, width, selected, focus }) }; see log.js.
  * `select(cell, isBrowsing)` is called for a click or a key; with null, to clear the selection. */
 export function partitionRow(index, select) {
 	const [problem, producers, speed] = [el("p.problem"), el("strong"), el("span")];
@@ -184,9 +184,9 @@ export function partitionRow(index, select) {
 	}
 
 	function update(row) {
-		const { partition, groups, slots, selected, focus } = (now = row);
+		const { partition, groups, slots, width, selected, focus } = (now = row);
 		const bounds = boundsOf(partition);
-		const axis = logAxis(bounds, Math.max(slots, SLOTS_MIN), focus);
+		const axis = logAxis(bounds, slots, width, focus);
 		const cells = cellsOf(axis, partition.entries);
 		const isSelected = cells.some(({ id }) => id === selected);
 		const all = [
