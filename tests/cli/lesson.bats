@@ -123,6 +123,7 @@ setup_file()
 
 @test "lesson: --jq sees records, but neither the environment nor a file" {
 	query() { answer_from "kavka consumer sandbox --from-beginning -e -q --key a --jq '$1'"; }
+	kavka topics create sandbox --wait
 	printf 'a:{"n":1}\nb:{"n":2}\n' | kavka producer sandbox -K :
 	echo 'def own: 7;' >.jq
 	echo 'module {"own": 7};' >own.jq
