@@ -3,8 +3,8 @@
  * Start: configs -> data directories (formatted on first start) -> shards -> control plane, with
  * the listeners of a controller -> registration of the broker -> its listeners -> one line on
  * stdout when ready. Stop at SIGTERM, SIGINT or SIGHUP, at any time: listeners, controlled
- * shutdown, leaving the quorum, connections, flush, checkpoints, clean-shutdown mark; a second
- * SIGTERM or SIGINT ends at once. */
+ * shutdown, leaving the quorum, connections, flush, checkpoints, clean-shutdown mark; another
+ * SIGTERM or SIGINT, a second or more later, ends at once. */
 #ifndef KAVKA_BROKER_SERVER_SERVER_H
 #define KAVKA_BROKER_SERVER_SERVER_H
 

@@ -2,6 +2,7 @@
  * The main thread waits here. */
 #include "server/server_int.h"
 
+#include "base/clock.h"
 #include "base/say.h"
 
 #include <errno.h>
@@ -9,17 +10,22 @@
 
 #define SAY_PLACE "broker/server"
 
+/* Signals within this time are one request: systemd sends SIGTERM as soon as ExecStop returns. */
+#define SIGNAL_REPEAT_MS 1000
+
 static uv_sem_t wake;           /* wakes the main thread: the broker is ready, or must stop */
 static _Atomic int stop_signal; /* the first one; 0: none */
-static _Atomic bool was_told;   /* a SIGTERM or SIGINT has been received */
+static _Atomic int64_t told_ms; /* when the first SIGTERM or SIGINT was received; 0: never */
 
 /* A closing terminal causes two SIGHUPs, from the shell and from the kernel. So only a repeated
  * SIGTERM or SIGINT terminates the process at once. */
 static void signal_caught(int number)
 {
 	int none = 0, before = errno;
+	int64_t first_ms = 0, now_ms = clock_mono_ms();
 
-	if (number != SIGHUP && atomic_exchange(&was_told, true)) {
+	if (number != SIGHUP && !atomic_compare_exchange_strong(&told_ms, &first_ms, now_ms) &&
+	    now_ms - first_ms >= SIGNAL_REPEAT_MS) {
 		signal(number, SIG_DFL);
 		raise(number);
 		return;
@@ -77,6 +83,6 @@ void stop_wait_until_asked(void)
 {
 	while (!stop_is_asked())
 		uv_sem_wait(&wake);
-	say_info("signal %d: shutting down (a second signal exits immediately)",
+	say_info("signal %d: shutting down (after 1 s, another signal exits immediately)",
 		 atomic_load(&stop_signal));
 }
