@@ -1,5 +1,6 @@
 #include "cmd/cli/daemon.h"
 
+#include "base/mem.h"
 #include "base/os/executable.h"
 #include "base/os/fd.h"
 #include "base/say.h"
@@ -12,6 +13,7 @@
 #include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -44,22 +46,31 @@ static const char *daemon_log_dir(struct run *run)
 	const char *dir = getenv("LOG_DIR");
 	const char *archive = daemon_archive(run);
 
-	if (dir)
+	if (dir && *dir)
 		return dir;
 	return archive ? arena_printf(&run->arena, "%s/logs", archive) : "logs";
 }
 
 static int daemon_make_dir(const char *dir, struct err *err)
 {
+	/* A parent that cannot be created makes the last call fail. */
+	for (const char *end = strchr(dir + 1, '/'); end; end = strchr(end + 1, '/')) {
+		char *parent = xstrndup(dir, (size_t)(end - dir));
+
+		(void)mkdir(parent, 0755);
+		free(parent);
+	}
 	return mkdir(dir, 0755) < 0 && errno != EEXIST ? err_sys(err, -errno, "%s", dir) : 0;
 }
 
 void daemon_copy_log(struct run *run, const char *name)
 {
 	const char *dir = daemon_log_dir(run);
+	const char *variable = getenv("LOG_DIR");
+	bool is_explicit = run->is_apache && variable && *variable;
 	struct err err = {0};
 
-	if (!daemon_archive(run))
+	if (!is_explicit && !daemon_archive(run))
 		return;
 	if (daemon_make_dir(dir, &err) < 0 ||
 	    say_copy_open(arena_printf(&run->arena, "%s/%s.log", dir, name), &err) < 0)

@@ -18,8 +18,8 @@ void daemon_detach(void);
  * with 0, as their scripts do. */
 int daemon_failure(const struct run *run, const struct err *err);
 
-/* Under Apache's name in an unpacked archive, also appends the log lines to `name`.log, where
- * courses look for them. A failure is only a warning. Call it before any thread is started. */
+/* Under Apache's name with $LOG_DIR or in an unpacked archive, also appends the log lines to
+ * `name`.log. A failure is only a warning. Call it before any thread is started. */
 void daemon_copy_log(struct run *run, const char *name);
 
 /* Makes `name`.log a link to the file that the calls above have opened, if any, for lines that
