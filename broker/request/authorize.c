@@ -162,7 +162,9 @@ bool request_is_refused(struct request *r, enum acl_operation operation, enum ac
 
 	if (error == KERR_NONE)
 		return false;
-	if (type == ACL_CLUSTER)
+	/* For these two, KafkaApis sends no message, so that clients print the error's own. */
+	if (type == ACL_CLUSTER && r->api->key != API_DESCRIBE_CLIENT_QUOTAS &&
+	    r->api->key != API_DESCRIBE_USER_SCRAM_CREDENTIALS)
 		text = str_of(arena_printf(&r->arena, "Request %s needs %s permission.",
 					   r->api->name, acl_operation_name(operation)));
 	request_fail(r, error, text);

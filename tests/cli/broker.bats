@@ -141,6 +141,44 @@ advertised_host()
 	done
 }
 
+@test "broker: a second signal right after the first, as from systemd, still ends it in order" {
+	start_broker --listen "$BROKER" --data "$PWD/data"
+	# Different signals to a stopped process: they neither merge nor drift apart.
+	kill -STOP "$PID"
+	kill -INT "$PID"
+	kill -TERM "$PID"
+	stopped CONT
+	[ "$status" -eq 0 ]
+	[ -e data/.kafka_cleanshutdown ]
+}
+
+@test "broker: kafka-server-start writes server.log to an explicit LOG_DIR" {
+	printf '%s\n' node.id=1 process.roles=broker,controller log.dirs=data \
+		"listeners=PLAINTEXT://$BROKER,CONTROLLER://127.0.0.1:$(free_ports 1)" \
+		controller.listener.names=CONTROLLER controller.quorum.bootstrap.servers=127.0.0.1:1 >file
+	kafka-storage format --standalone -t q1Sh-9_ISia_zwGINzRvyQ -c file
+	LOG_DIR=var/log/kafka "$KAVKA_BIN" kafka-server-start file >out 2>err 3>&- &
+	PID=$!
+	wait_for 60 is_ready_or_gone
+	grep 'Kafka Server started' var/log/kafka/server.log
+}
+
+@test "broker: denies a description of quotas or SCRAM credentials with Apache's message" {
+	start_broker --listen "$BROKER" --data "$PWD/data" \
+		--override allow.everyone.if.no.acl.found=true \
+		--override authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+	kafka-acls --bootstrap-server "$BROKER" --add --cluster --allow-principal User:ANONYMOUS \
+		--operation ClusterAction || true
+	is_denied()
+	{
+		"$KAVKA_BIN" api -b "$BROKER" --json "$1" {} | jq -ne 'input | .errorCode == 31 and .errorMessage == null'
+	}
+	wait_for 30 is_denied DescribeClientQuotas
+	wait_for 30 is_denied DescribeUserScramCredentials
+	run kafka-configs --bootstrap-server "$BROKER" --alter --client c --add-config consumer_byte_rate=1
+	out_has "ClusterAuthorizationException: Cluster authorization failed."
+}
+
 is_unmarked()
 {
 	[ ! -e data/.kafka_cleanshutdown ]
