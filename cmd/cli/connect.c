@@ -12,6 +12,7 @@
 #include "base/os/allocator.h"
 #include "base/providers.h"
 #include "client/reach.h"
+#include "config/config.h"
 
 #include <errno.h>
 #include <string.h>
@@ -23,16 +24,26 @@
 static struct {
 	int64_t timeout_ms;
 	bool waits_for_bootstrap;
+	bool ignores_broker_keys;
 } defaults;
 
 void connect_set_defaults(const struct run *run)
 {
 	defaults.timeout_ms = run->timeout_ms;
 	defaults.waits_for_bootstrap = run->is_apache && !run->command->fails_fast;
+	defaults.ignores_broker_keys = run->is_apache;
 	settings_reset(run->timeout_ms);
 }
 
 /* ---- Settings ----------------------------------------------------------------------------- */
+
+/* Brokers and clients often share a file of security configs. */
+static bool connect_is_broker_key(const char *key)
+{
+	if (client_config_find(key) >= 0)
+		return false;
+	return config_def_find(CONFIG_RESOURCE_BROKER, str_of(key)) || config_has_known_prefix(key);
+}
 
 void connect_take_properties(struct cluster_args *args, const char *const *pairs, unsigned count,
 			     struct arena *a)
@@ -150,6 +161,9 @@ static int connect_load(struct client_config *config, const struct cluster_args 
 		const char *value = item->value;
 		int rc = 0;
 
+		if (defaults.ignores_broker_keys && item->layer == SETTINGS_FILE &&
+		    connect_is_broker_key(item->key))
+			continue;
 		if (!args->is_node_config || item->layer < SETTINGS_FILE)
 			rc = settings_expand(s, item, scratch, &value, err);
 		else if (client_config_find(item->key) < 0)
