@@ -7,6 +7,7 @@
 #include "cmd/cli/signals.h"
 #include "cmd/verify/verify_int.h"
 
+#include "base/mem.h"
 #include "client/consumer.h"
 #include "output/print.h"
 
@@ -14,9 +15,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Of one poll, as Java's consumer has it. */
-#define POLL_RECORDS_MAX 500
 #define POLL_PARTITIONS_MAX 500
+/* After --close-timeout, each remaining step of closing gets this long. */
+#define CLOSE_STEP_MS 10
 
 static int consume_run(struct run *run, void *data);
 
@@ -24,7 +25,7 @@ struct consume_args {
 	struct cluster_args cluster;
 	const char *topic, *group_id, *group_protocol, *group_remote_assignor, *group_instance_id;
 	const char *reset_policy, *assignment_strategy, *old_config;
-	int64_t max_messages, session_timeout_ms;
+	int64_t max_messages, session_timeout_ms, close_timeout_ms;
 	bool is_verbose, enable_autocommit;
 };
 
@@ -55,6 +56,8 @@ static const struct opt consume_opts[] = {
 	{"enable-autocommit", OPT_FLAG, AT(enable_autocommit),
 	 .summary = "Enable auto-commit",
 	 .help = "Enable auto-commit instead of committing after each poll."},
+	{"close-timeout", OPT_INT, AT(close_timeout_ms), .arg = "ms", .value = "30000", .min = 0,
+	 .max = INT32_MAX, .help = "The timeout for closing the consumer."},
 	{"reset-policy", OPT_STRING, AT(reset_policy), .arg = "policy", .value = "earliest",
 	 .complete = COMPLETE_WORDS, .words = "earliest latest none",
 	 .summary = "The offset reset policy",
@@ -88,48 +91,80 @@ struct summary {
 	int64_t count, first_offset, last_offset;
 };
 
+struct group_event {
+	const char *name;
+	struct position *partitions; /* their topic is no longer valid */
+	size_t count;
+};
+
 struct consuming {
 	struct run *run;
 	const struct consume_args *args;
 	struct connection connection;
 	struct consumer *consumer;
 	struct signals signals;
-	int64_t consumed_count;
+	struct timer close_timer;
+	int64_t consumed_count, poll_records_max;
 	/* of one round of polls */
 	struct summary summaries[POLL_PARTITIONS_MAX];
 	size_t summary_count;
-	int64_t polled_count;
+	int64_t polled_count; /* 0 between rounds */
+	struct group_event *events; /* not printed yet */
+	size_t event_count, event_cap;
 };
 
 /* ---- The group ---------------------------------------------------------------------------------
  */
 
-static void tell_partitions(const char *name, const struct position *partitions, size_t count)
+static void group_events_flush(struct consuming *c)
 {
-	struct json_out j;
+	for (size_t n = 0; n < c->event_count; n++) {
+		const struct group_event *e = &c->events[n];
+		struct json_out j;
 
-	event_open(&j, name);
-	json_out_open(&j, "partitions", '[');
-	for (size_t i = 0; i < count; i++) {
-		json_out_open(&j, NULL, '{');
-		json_out_str(&j, "topic", partitions[i].topic);
-		json_out_int(&j, "partition", partitions[i].partition);
-		json_out_close(&j, '}');
+		event_open(&j, e->name);
+		json_out_open(&j, "partitions", '[');
+		for (size_t i = 0; i < e->count; i++) {
+			json_out_open(&j, NULL, '{');
+			json_out_text(&j, "topic", c->args->topic);
+			json_out_int(&j, "partition", e->partitions[i].partition);
+			json_out_close(&j, '}');
+		}
+		json_out_close(&j, ']');
+		event_close(&j);
+		free(e->partitions);
 	}
-	json_out_close(&j, ']');
-	event_close(&j);
+	c->event_count = 0;
+}
+
+/* Java calls its listener only inside poll(), so never between a poll's records and their commit.
+ * Here a rebalance waits for the end of the round. If it cannot, as when partitions are lost, its
+ * events do. */
+static void group_events_add(struct consuming *c, const char *name,
+			     const struct position *partitions, size_t count)
+{
+	c->events = grow_array(c->events, c->event_count, &c->event_cap, sizeof(*c->events));
+	c->events[c->event_count++] =
+		(struct group_event){name, xmemdup(partitions, count * sizeof(*partitions)), count};
+	if (c->polled_count == 0)
+		group_events_flush(c);
+}
+
+static bool consume_delays_rebalance(void *ctx)
+{
+	const struct consuming *c = ctx;
+
+	return c->polled_count > 0 && !c->args->enable_autocommit;
 }
 
 static void consume_assigned(void *ctx, const struct position *partitions, size_t count)
 {
-	(void)ctx;
-	tell_partitions("partitions_assigned", partitions, count);
+	group_events_add(ctx, "partitions_assigned", partitions, count);
 }
 
 static void consume_revoked(void *ctx, const struct position *partitions, size_t count)
 {
-	(void)ctx;
-	tell_partitions("partitions_revoked", partitions, count);
+	group_events_add(ctx, "partitions_revoked", partitions, count);
 }
 
 /* ---- Records -----------------------------------------------------------------------------------
@@ -205,6 +240,9 @@ static void consume_commit(struct consuming *c)
 	rc = consumer_commit_positions(c->consumer, positions, c->summary_count, &err);
 	if (rc == E_INTERRUPTED) /* told to stop meanwhile: once more, it is not waited for */
 		rc = consumer_commit_positions(c->consumer, positions, c->summary_count, &err);
+	/* The next poll fails for a fenced member, and Apache's tool reports only that. */
+	if (rc == E_KAFKA && err.kafka_error == KERR_FENCED_INSTANCE_ID)
+		return;
 	event_open(&j, "offsets_committed");
 	json_out_open(&j, "offsets", '[');
 	for (size_t i = 0; i < c->summary_count; i++) {
@@ -227,11 +265,15 @@ static int consume_round(struct consuming *c, struct err *err)
 	struct consumer_batch batch;
 	int rc = consumer_poll(c->consumer, -1, &batch, err);
 
-	c->polled_count = 0;
-	c->summary_count = 0;
 	while (rc > 0) {
+		/* Records that follow a group event belong to the next round. */
+		if (c->event_count > 0 && batch.count > 0) {
+			consumer_rewind(c->consumer, batch.topic, batch.partition,
+					batch.records[0].offset);
+			break;
+		}
 		consume_batch(c, &batch);
-		if (is_finished(c) || c->polled_count >= POLL_RECORDS_MAX ||
+		if (is_finished(c) || c->polled_count >= c->poll_records_max ||
 		    c->summary_count == POLL_PARTITIONS_MAX)
 			break;
 		rc = consumer_poll(c->consumer, 0, &batch, err);
@@ -241,6 +283,10 @@ static int consume_round(struct consuming *c, struct err *err)
 		if (!c->args->enable_autocommit)
 			consume_commit(c);
 	}
+	c->polled_count = 0;
+	c->summary_count = 0;
+	group_events_flush(c);
+	consumer_allow_rebalance(c->consumer);
 	return rc < 0 ? rc : 0;
 }
 
@@ -299,8 +345,9 @@ static int consume_open(struct consuming *c, struct err *err)
 	struct consumer_options options = {.assigned = consume_assigned,
 					   .revoked = consume_revoked,
 					   .lost = consume_revoked,
-					   .ctx = c,
-					   .records_max = POLL_RECORDS_MAX};
+					   .reports_empty_assignments = true,
+					   .delays_rebalance = consume_delays_rebalance,
+					   .ctx = c};
 	struct client_config *config = connect_config(&c->args->cluster, CLIENT_CONSUMER, err);
 	int rc;
 
@@ -311,12 +358,35 @@ static int consume_open(struct consuming *c, struct err *err)
 		client_config_free(config);
 		return rc;
 	}
+	c->poll_records_max = client_config_int(config, CC_MAX_POLL_RECORDS);
+	options.records_max = (size_t)c->poll_records_max;
 	rc = connect_open(&c->connection, config, "consumer-1", err);
 	if (rc < 0)
 		return rc;
 	rc = consumer_new(&c->consumer, c->connection.client, &options, err);
 	if (rc < 0)
 		connect_close(&c->connection);
+	return rc;
+}
+
+static void consume_close_expired(struct timer *timer)
+{
+	struct consuming *c = CONTAINER_OF(timer, struct consuming, close_timer);
+
+	client_interrupt(c->connection.client);
+	client_timer_start(c->connection.client, timer, CLOSE_STEP_MS);
+}
+
+static int consume_close(struct consuming *c, struct err *err)
+{
+	int rc;
+
+	c->close_timer.fire = consume_close_expired;
+	client_timer_start(c->connection.client, &c->close_timer, c->args->close_timeout_ms);
+	rc = consumer_close(c->consumer, err);
+	client_timer_stop(c->connection.client, &c->close_timer);
+	if (rc == E_INTERRUPTED)
+		return err_set(err, E_TIMEOUT, "closing the consumer timed out");
 	return rc;
 }
 
@@ -336,7 +406,7 @@ static int consume_all(struct consuming *c)
 	signals_finish(&c->signals);
 	if (c->signals.caught)
 		event("shutdown_requested");
-	rc = consumer_close(c->consumer, &close_err);
+	rc = consume_close(c, &close_err);
 	if (rc < 0 && !c->run->is_apache && code == EXIT_OK)
 		code = help_failure(c->run, &close_err);
 	event("shutdown_complete");
@@ -363,5 +433,6 @@ static int consume_run(struct run *run, void *data)
 	signals_stop(&c.signals);
 	consumer_free(c.consumer);
 	connect_close(&c.connection);
+	free(c.events);
 	return code;
 }

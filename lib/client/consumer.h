@@ -109,6 +109,8 @@ struct consumer_options {
 	void (*assigned)(void *ctx, const struct position *partitions, size_t count);
 	void (*revoked)(void *ctx, const struct position *partitions, size_t count);
 	void (*lost)(void *ctx, const struct position *partitions, size_t count);
+	/* As in Java, `assigned` also ends a rebalance that has added no partition. */
+	bool reports_empty_assignments;
 	/* auto.offset.reset is not set, and the group has no offsets for these partitions of one
 	 * topic. All have the same `offset`, where they start: OFFSET_BEGINNING or OFFSET_END. */
 	void (*uncommitted)(void *ctx, const struct position *partitions, size_t count);

@@ -198,6 +198,7 @@ struct modern {
 	bool is_unanswered;		/* the last one has had no successful response */
 	bool again;			/* something changed while one was on its way */
 	bool has_target;		/* not reached yet */
+	bool has_reconciled;		/* a target was reached since the member joined */
 	struct modern_partition *target;	/* in arena */
 	size_t target_count;
 	struct arena arena;

@@ -210,7 +210,7 @@ static void member_tell(struct consumer *k, partitions_told tell, bool (*pick)(s
 			list[count++] = (struct position){.topic = part->topic,
 							  .partition = part->index,
 							  .offset = part->position};
-	if (count > 0 && tell)
+	if (tell && (count > 0 || (!remove && k->options.reports_empty_assignments)))
 		tell(k->options.ctx, list, count);
 	free(list);
 	if (remove)

@@ -180,7 +180,7 @@ static void modern_rejoin(struct consumer *k)
 	m->in_heartbeat = false;
 	member_lost(k);
 	m->generation = 0;
-	m->modern.has_target = false;
+	m->modern.has_target = m->modern.has_reconciled = false;
 	modern_heartbeat(k);
 }
 
@@ -382,8 +382,6 @@ static bool modern_take(struct consumer *k)
 		part = consumer_part_add(k, t->name, n->target[i].index);
 		part->is_new = has_new = true;
 	}
-	if (has_new)
-		member_tell_assigned(k);
 	return has_new;
 }
 
@@ -399,6 +397,9 @@ static void modern_finish(struct consumer *k)
 	if (changed)
 		member_tell_revoked(k);
 	changed |= modern_take(k);
+	if (changed || (is_whole && !m->modern.has_reconciled))
+		member_tell_assigned(k);
+	m->modern.has_reconciled |= is_whole;
 	m->modern.has_target = !is_whole;
 	if (!is_whole)
 		meta_refresh_missing(k->client);

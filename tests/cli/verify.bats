@@ -17,7 +17,13 @@ teardown_file()
 setup()
 {
 	fresh_name
+	pids=()
 	topics --create --topic "$T" --partitions 1 >/dev/null
+}
+
+teardown()
+{
+	[ -z "${pids[*]}" ] || { kill -KILL "${pids[@]}"; wait "${pids[@]}"; } 2>/dev/null || true
 }
 
 verify_produce()
@@ -105,6 +111,66 @@ wait_for_line()
 	[ "$(names)" = "startup_complete partitions_assigned records_consumed offsets_committed shutdown_requested partitions_revoked shutdown_complete" ]
 	run groups --describe --group "$T" --members
 	out_has "has no active members"
+}
+
+# start_member FILE OPTION...: its process id is the last of $pids.
+start_member()
+{
+	kafka-verifiable-consumer --bootstrap-server "$BROKER" --topic "$T" "${@:2}" >"$1" 3>&- &
+	pids+=($!)
+	wait_for 120 grep -qs partitions_assigned "$1"
+}
+
+@test "verify: a member without partitions reports its empty assignment" {
+	for protocol in classic consumer; do
+		start_member "$protocol.1" --group-id "$T-$protocol" --group-protocol "$protocol"
+		start_member "$protocol.2" --group-id "$T-$protocol" --group-protocol "$protocol"
+		wait_for 60 grep -qF '"partitions_assigned","partitions":[]' "$protocol".?
+	done
+}
+
+@test "verify: no rebalance is reported between records and their commit" {
+	printf '%s\n' heartbeat.interval.ms=50 max.poll.records=1 >config
+	seq 200000 | put "$T"
+	start_member events.0 --group-id "$T" --command-config config
+	for member in 1 2 3; do
+		wait_for 60 grep -q offsets_committed events.?
+		start_member "events.$member" --group-id "$T" --command-config config
+	done
+	kill "${pids[@]}"
+	wait "${pids[@]}" || true
+	pids=()
+	[ "$(jq -r .name events.? | grep -v shutdown_requested |
+		sed -n '/records_consumed/{n;p}' | sort -u)" = offsets_committed ]
+	[ "$(jq -s 'map(.count) | max' events.?)" = 1 ]
+}
+
+@test "verify: --close-timeout ends a consumer whose broker does not respond" {
+	improvement # the option is new in Kafka 4.4
+	local address status=0
+
+	address=127.0.0.1:$(free_ports 1)
+	"$KAVKA_BIN" broker --listen "$address" --data data >ready 2>log 3>&- &
+	pids+=($!)
+	wait_for 60 grep -qs 'is ready' ready
+	BROKER=$address put "$T" <<<1
+	"$KAVKA_BIN" verify consume -b "$address" --topic "$T" --group-id g --close-timeout 0 >events 2>errors 3>&- &
+	pids+=($!)
+	wait_for_line events offsets_committed
+	kill -STOP "${pids[0]}"
+	kill "${pids[1]}"
+	wait "${pids[1]}" || status=$?
+	[ "$status" -eq 143 ]
+	grep shutdown_complete events
+	grep 'closing the consumer timed out' errors
+}
+
+@test "verify: a broker's key in a client's file adds nothing to the output" {
+	printf '%s\n' sasl.mechanism.inter.broker.protocol=PLAIN super.users=User:a >config
+	run topics --list --topic "$T" --command-config config
+	out "$T"
+	run -0 verify_produce --max-messages 1 --command-config config
+	[[ $output != *inter.broker* ]]
 }
 
 @test "verify: what cannot be asked for" {
