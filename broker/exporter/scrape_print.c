@@ -4,6 +4,7 @@
 #include "base/libuv.h"
 #include "base/os/process.h"
 #include "config/config.h"
+#include "config/config_translated.h"
 #include "log/log.h"
 #include "metrics/text.h"
 
@@ -532,13 +533,20 @@ static void print_cluster(const struct scrape *scrape, struct out *out)
 {
 	const struct scrape_source *source = scrape->source;
 	unsigned active = 0, fenced = 0, partitions = 0, offline = 0, elsewhere = 0;
+	bool is_zookeeper_mode = config_is_translated(source->config);
 	bool is_active = scrape->control.raft.leader_id == source->broker->node_id;
 	const struct image *image = scrape->image;
 	const struct image_broker *b = NULL;
 	const struct image_topic *t;
 
+	/* In ZooKeeper mode only the brokers are scraped, and one is expected to be active. */
+	if (is_zookeeper_mode) {
+		const struct image_broker *oldest = image_oldest_broker(image);
+
+		is_active = oldest && oldest->id == source->broker->node_id;
+	}
 	metric_alone(out, METRIC_ACTIVE_CONTROLLER, is_active);
-	if (!config_is_controller(source->config))
+	if (!config_is_controller(source->config) && !is_zookeeper_mode)
 		return;
 	while ((b = image_broker_next(image, b ? b->id : -1)) != NULL)
 		(*(b->fenced ? &fenced : &active))++;

@@ -207,6 +207,17 @@ const struct image_broker *image_broker_next(const struct image *image, int32_t 
 	return ITEM_OF(next_by_id(&image->brokers, after), image_broker);
 }
 
+const struct image_broker *image_oldest_broker(const struct image *image)
+{
+	const struct image_broker *oldest = NULL;
+
+	for (const struct image_broker *b = image_broker_next(image, -1); b;
+	     b = image_broker_next(image, b->id))
+		if (!b->fenced && (!oldest || b->epoch < oldest->epoch))
+			oldest = b;
+	return oldest;
+}
+
 uint32_t image_broker_count(const struct image *image)
 {
 	return image->brokers.count;

@@ -221,6 +221,8 @@ void image_diff_topics(const struct image *before, const struct image *after,
 const struct image_broker *image_broker(const struct image *image, int32_t id);
 /* By ascending id: the first with an id greater than `after` (-1: the first of all), or NULL. */
 const struct image_broker *image_broker_next(const struct image *image, int32_t after);
+/* The unfenced one that registered first, shown as the controller in ZooKeeper mode; or NULL. */
+const struct image_broker *image_oldest_broker(const struct image *image);
 uint32_t image_broker_count(const struct image *image);
 /* The endpoint of that listener (names compare without case), or NULL. */
 const struct image_endpoint *image_broker_endpoint(const struct image_broker *broker,

@@ -171,12 +171,8 @@ static void add_brokers(struct arena *a, struct znode *root, const struct zookee
 static void add_controller(struct arena *a, struct znode *root, const struct zookeeper_session *z)
 {
 	struct znode *node = znode_make(a, root, "controller");
-	const struct image_broker *oldest = NULL;
+	const struct image_broker *oldest = image_oldest_broker(z->image);
 
-	for (const struct image_broker *b = image_broker_next(z->image, -1); b;
-	     b = image_broker_next(z->image, b->id))
-		if (!b->fenced && (!oldest || b->epoch < oldest->epoch))
-			oldest = b;
 	/* The form that Kafka 3 writes for a KRaft controller during a migration. */
 	node->data = arena_printf(a, "{\"version\":2,\"brokerid\":%d,\"kraftControllerEpoch\":%d}",
 				  oldest ? oldest->id : z->leader_id, z->leader_epoch);
