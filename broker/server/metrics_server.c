@@ -9,6 +9,7 @@
 #include "http/route.h"
 #include "http/server.h"
 #include "http/text.h"
+#include "server/jmx_exporter.h"
 #include "wire/compress.h"
 
 #include <string.h>
@@ -23,6 +24,7 @@ struct metrics_server {
 	struct server *server;
 	struct http_server *http;
 	struct scraper *scraper; /* NULL until the first request for /metrics */
+	bool is_agent;           /* replaces the JMX exporter, which also serves the metrics at / */
 };
 
 static unsigned page_not_ready(struct out *out)
@@ -89,8 +91,10 @@ static bool page_compress(const struct http_call *call, struct out *out)
 
 static void metrics_server_handle(struct http_call *call)
 {
+	const struct metrics_server *m = call->ctx;
+	const char *path = m->is_agent && strcmp(call->path, "/") == 0 ? "/metrics" : call->path;
 	struct http_match match = http_route_find(&(struct http_routes){HTTP_ROWS(pages)},
-						  call->method, call->path, &call->arena);
+						  call->method, path, &call->arena);
 	const struct page *page = match.row;
 	unsigned status = 404;
 	struct out out;
@@ -111,8 +115,8 @@ static void metrics_server_handle(struct http_call *call)
 	http_call_add_header(call, "Allow", match.allowed_methods);
 }
 
-int metrics_server_start(struct metrics_server **out, struct server *server, const char *listen,
-			 struct err *err)
+static int metrics_server_open(struct server *server, const char *listen, bool is_agent,
+			       struct err *err)
 {
 	struct metrics_server *m = xcalloc(1, sizeof(*m));
 	const struct http_server_options options = {
@@ -125,13 +129,29 @@ int metrics_server_start(struct metrics_server **out, struct server *server, con
 	int rc;
 
 	m->server = server;
+	m->is_agent = is_agent;
 	rc = http_server_open(&m->http, &options, err);
 	if (rc < 0) {
 		free(m);
-		return err_add(err, rc, "--metrics %s", listen);
+		return err_add(err, rc, "%s%s", is_agent ? "" : "--metrics ", listen);
 	}
-	say_info("metrics on http://%s/metrics", http_server_address(m->http));
-	*out = m;
+	say_info("metrics on http://%s/metrics%s", http_server_address(m->http),
+		 is_agent ? ", in place of the JMX exporter agent" : "");
+	server->metrics_server = m;
+	return 0;
+}
+
+int metrics_server_start(struct server *server, const struct server_options *options,
+			 struct err *err)
+{
+	const char *listen = jmx_exporter_address(server->config, options, &server->arena);
+	struct err why = {0};
+
+	if (options->metrics_listen)
+		return metrics_server_open(server, options->metrics_listen, false, err);
+	/* Several brokers are often started with the same exported variable. */
+	if (listen && metrics_server_open(server, listen, true, &why) < 0)
+		say_warn("the JMX exporter agent has no effect: %s", err_message(&why));
 	return 0;
 }
 

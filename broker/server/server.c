@@ -508,9 +508,8 @@ static int server_start(struct server *server, const struct server_options *opti
 		rc = conn_quotas_configure(&server->controller_set.quotas, server->config, true,
 					   err);
 	/* Liveness probes must be answered during recovery. */
-	if (rc == 0 && options->metrics_listen)
-		rc = metrics_server_start(&server->metrics_server, server, options->metrics_listen,
-					  err);
+	if (rc == 0)
+		rc = metrics_server_start(server, options, err);
 	if (rc == 0)
 		rc = server_open_dirs(server, options->config_file, err);
 	if (rc == 0)

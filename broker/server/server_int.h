@@ -208,8 +208,9 @@ struct scraper *server_scraper_new(struct server *server);
 
 /* ---- metrics_server.c ----------------------------------------------------------------------- */
 
-MUST_USE int metrics_server_start(struct metrics_server **out, struct server *server,
-				  const char *listen, struct err *err);
+/* Sets server->metrics_server if --metrics or the JMX exporter agent asks for one. */
+MUST_USE int metrics_server_start(struct server *server, const struct server_options *options,
+				  struct err *err);
 void metrics_server_stop(struct metrics_server *m); /* NULL is fine */
 
 #endif

@@ -52,10 +52,12 @@ static int node_spawn(struct agent *a, const struct lab_node *node, pid_t *pid, 
 	int log_fd, rc;
 
 	/* Every local user can reach a lab and alter its configs, and a config provider would read
-	 * the owner's files for them. The owner's own options come last, so they override this. */
-	env[count++] = arena_printf(
-		&a->scratch, "KAFKA_OPTS=-Dorg.apache.kafka.automatic.config.providers=none %s",
-		user_opts ? user_opts : "");
+	 * the owner's files for them. An exported JMX exporter agent would listen on all addresses.
+	 * The owner's own options come last, so they override this. */
+	env[count++] = arena_printf(&a->scratch,
+				    "KAFKA_OPTS=-Dkavka.jmx.exporter=false "
+				    "-Dorg.apache.kafka.automatic.config.providers=none %s",
+				    user_opts ? user_opts : "");
 	if (node->apache) {
 		/* Apache's scripts become the JVM in the end: the process stays the same. */
 		apache_argv[0] = arena_printf(&a->scratch, "%s/" APACHE_START, node->apache);

@@ -166,6 +166,8 @@ static void properties_parse(struct java_property **list, const char *text, unsi
 
 		if (strncmp(word, "-D", 2) == 0) {
 			properties_set(list, word + 2, variable, arena);
+		} else if (strncmp(word, JAVA_AGENT, strlen(JAVA_AGENT)) == 0) {
+			properties_set(list, word, variable, arena);
 		} else if ((syntax & SYNTAX_FILES) && *word == '@' &&
 			   text_file_read(word + 1, ARGUMENT_FILE_BYTES_MAX, &file, &len) == 0) {
 			properties_parse(list, file, SYNTAX_QUOTES | SYNTAX_COMMENTS, variable,

@@ -7,6 +7,9 @@
 #include "arena.h"
 #include "buf.h"
 
+/* -javaagent:JAR=ARGUMENTS is listed as a property whose name has this prefix. */
+#define JAVA_AGENT "-javaagent:"
+
 struct java_property {
 	const char *name, *value; /* -DNAME alone sets the empty value */
 	const char *variable;     /* such as KAFKA_OPTS */
