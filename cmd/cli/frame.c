@@ -71,7 +71,11 @@ const struct command *command_find_alias(const char *name)
 const struct command *command_find_class(const char *class)
 {
 	const char *dot = strrchr(class, '.');
+	/* A tool names its package if another has the same class name, as with MirrorMaker. */
+	const struct command *qualified = apache_tool_in(commands, str_of(class), true);
 
+	if (qualified)
+		return qualified;
 	return apache_tool_in(commands, str_of(dot ? dot + 1 : class), true);
 }
 

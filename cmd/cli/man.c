@@ -191,9 +191,13 @@ void man_write_commands(struct out *out)
 		man_text(out, c->summary);
 		if (c->alias)
 			out_printf(out, ",\nalso called\n.Nm %s", c->alias);
-		for (unsigned n = 0; c->aliases && c->aliases[n]; n++)
-			out_printf(out, "%s\n.Nm %s", c->aliases[n + 1] ? " ," : "\nand",
-				   c->aliases[n]->alias);
+		for (unsigned n = 0; c->aliases && c->aliases[n]; n++) {
+			const char *before = c->aliases[n + 1] ? " ," : "\nand";
+
+			if (n == 0 && !c->alias)
+				before = ",\nalso called";
+			out_printf(out, "%s\n.Nm %s", before, c->aliases[n]->alias);
+		}
 		for (unsigned sub = 0; c->subs && c->subs[sub]; sub++) {
 			if (c->subs[sub]->alias)
 				out_printf(out, "%s\n.Nm %s", sub ? " and" : ",\nalso called",

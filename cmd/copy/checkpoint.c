@@ -590,7 +590,7 @@ static int64_t part_resume_offset(struct copying *c, struct copy_part *part,
 	struct copy_topic *t = part->topic;
 
 	if (part->must_seek || at->offset < 0)
-		return part->start_offset;
+		return MAX(part->start_offset, part->reset_offset);
 	if (part->is_truncated && at->offset <= part->listed.high_watermark) {
 		copying_note(c,
 			     "%.*s-%d was rolled back, and has other records before offset %" PRId64

@@ -114,8 +114,12 @@ static const struct opt_group copy_opt_groups[] = {
 	{0},
 };
 
+extern const struct command copy_mirror_maker;
+static const struct command *const copy_aliases[] = {&copy_mirror_maker, NULL};
+
 const struct command cmd_copy = {
 	.name = "copy",
+	.aliases = copy_aliases,
 	.dialect = JOPT,
 	.summary = "copy records to another topic, exactly once",
 	.words = "from [to]",

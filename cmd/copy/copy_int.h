@@ -68,6 +68,7 @@ struct copy_part {
 	int32_t index;
 	struct planned_part listed; /* as planned; the high watermark may be listed again */
 	int64_t start_offset;       /* where to begin if the group has no progress for it */
+	int64_t reset_offset;       /* of options.resets_to_end, else 0 */
 	int64_t end_offset;         /* COPY_NO_END: none, or not known yet */
 	bool must_seek; /* options.offset overrides the group's progress, and is not committed */
 	/* A commit whose outcome is unknown; the next committed offset tells whether it counts. */

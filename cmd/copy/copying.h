@@ -38,6 +38,8 @@ struct copy_options {
 	/* Where the run begins (PLACE_NONE: at the committed offsets) and ends (PLACE_NONE: never).
 	 * Neither is PLACE_STORED or PLACE_STOP_TIME. */
 	struct place offset, until;
+	/* Partitions that exist at the start and have no committed offset begin at their end. */
+	bool resets_to_end;
 	struct selector *selector; /* NULL: all records */
 	int64_t records_max;       /* -1: no limit */
 	int64_t transaction_records;

@@ -607,6 +607,8 @@ static int plan_ranges(struct copying *c, struct err *err)
 			int64_t wanted = part->must_seek ? MIN(b->start_offset, stable_offset) : 0;
 
 			part->start_offset = MAX(wanted, part->listed.log_start_offset);
+			if (c->options.resets_to_end && !c->retry.has_started)
+				part->reset_offset = stable_offset;
 			plan_check_held(c, part, b);
 		}
 		if (has_end && b->end_offset > stable_offset && until.kind != PLACE_TIME &&

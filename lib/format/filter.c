@@ -188,6 +188,11 @@ bool filter_matches(const struct filter *f, struct str name)
 	return pcre2_match(f->code, (PCRE2_SPTR)name.data, name.len, 0, 0, f->match, NULL) >= 0;
 }
 
+const char *filter_regex(const struct filter *f)
+{
+	return f->pattern;
+}
+
 const char *filter_literal(const struct filter *f)
 {
 	return f->is_literal ? f->pattern : NULL;

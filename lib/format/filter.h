@@ -15,6 +15,8 @@ struct filter;
 struct filter *filter_new(const char *text, struct err *err);
 void filter_free(struct filter *f);
 bool filter_matches(const struct filter *f, struct str name);
+/* The whole list as one regular expression, without anchors. */
+const char *filter_regex(const struct filter *f);
 /* The only name that this filter can match, or NULL if all topics must be listed to apply it. */
 const char *filter_literal(const struct filter *f);
 
