@@ -13,7 +13,6 @@ static const struct {
 	const char *start, *why;
 } missing[] = {
 	{"connect-", "kavka help connect lists what there is"},
-	{"kafka-jmx", "the broker has no JMX; kavka broker --metrics serves its metrics"},
 	{"trogdor", "it tests Apache Kafka itself"},
 	{"zookeeper-", "kavka help zookeeper lists the commands for ZooKeeper"},
 	{"kafka-", "kavka help lists the commands"},

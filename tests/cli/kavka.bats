@@ -253,7 +253,7 @@ at_terminal()
 @test "Apache's names for which there is no command say so" {
 	local name
 
-	for name in kafka-jmx.sh connect-nosuch.sh trogdor.sh kafka-nosuch; do
+	for name in connect-nosuch.sh trogdor.sh kafka-nosuch; do
 		ln -s "$KAVKA_BIN" "$name"
 		run -1 --separate-stderr "./$name" --help
 		out ""

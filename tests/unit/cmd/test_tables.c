@@ -370,7 +370,7 @@ static void test_apache_tools_are_found_by_class(void **state)
 	commands = table;
 	check_classes(table);
 	assert_ptr_equal(command_find_class("kafka.tools.GetOffsetShell"), &cmd_offsets);
-	assert_null(command_find_class("kafka.tools.JmxTool"));
+	assert_null(command_find_class("kafka.tools.StateChangeLogMerger"));
 	assert_null(command_find_class("kafka.tools."));
 }
 
