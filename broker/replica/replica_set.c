@@ -585,6 +585,9 @@ int replica_set_close(struct replica_set *set, bool *clean)
 	for (unsigned i = 0; i < set->dir_count; i++)
 		clean[i] = found_recover(set, i) && !set->dirs[i].is_offline;
 	set->is_closed = true;
+	/* The last checkpoint is written when the fetchers are gone. */
+	REPLICA_SET_FOREACH (set, p)
+		partition_update_in_sync_time(p);
 	fetchers_free(set);
 	replica_set_stop_cleaning(set);
 	REPLICA_SET_FOREACH (set, p) {

@@ -864,7 +864,7 @@ static void test_a_recent_log_catches_up_across_a_gap(void **state UNUSED)
 	assert_false(start_behind("9223372036854775807"));
 }
 
-/* As start_behind(), but the follower stays in the ISR for that minute, and is then stopped. */
+/* As start_behind(), but the follower stays in the ISR for that minute. */
 static void follow_idle_leader(bool does_leader_respond)
 {
 	write_log(self, "rr");
@@ -877,6 +877,10 @@ static void follow_idle_leader(bool does_leader_respond)
 	world_now_ms += 60000;
 	if (does_leader_respond)
 		fetcher_take_fetch(replica(self)->follow->fetcher, &(struct fetch_response){0});
+}
+
+static void leave_isr_and_stop(void)
+{
 	set_isr(2, (int32_t[]){2, 3}, 2);
 	world_apply(self);
 	world_stop(self, true);
@@ -897,19 +901,31 @@ static bool is_stale_after(int64_t absence_ms)
 static void test_an_absence_begins_when_the_replica_leaves_the_isr(void **state UNUSED)
 {
 	follow_idle_leader(true);
+	leave_isr_and_stop();
 	assert_false(is_stale_after(3000));
 	assert_true(is_stale_after(3000));
+}
+
+/* The image that removes it from the ISR may come too late. */
+static void test_an_absence_begins_with_a_shutdown(void **state UNUSED)
+{
+	follow_idle_leader(true);
+	world_stop(self, true);
+	set_isr(2, (int32_t[]){2, 3}, 2);
+	assert_false(is_stale_after(3000));
 }
 
 static void test_a_follower_that_is_cut_off_is_absent(void **state UNUSED)
 {
 	follow_idle_leader(false);
+	leave_isr_and_stop();
 	assert_true(is_stale_after(0));
 }
 
 static void test_an_old_log_under_new_checkpoints_is_stale(void **state UNUSED)
 {
 	follow_idle_leader(true);
+	leave_isr_and_stop();
 	assert_int_equal(truncate(path_of(self, 0, ".log"), BATCH_BYTES), 0);
 	assert_true(is_stale_after(0));
 	assert_true(is_stale_after(0));
@@ -1221,6 +1237,7 @@ int main(void)
 		TEST(test_a_rebuild_does_not_preempt_a_salvage),
 		TEST(test_a_recent_log_catches_up_across_a_gap),
 		TEST(test_an_absence_begins_when_the_replica_leaves_the_isr),
+		TEST(test_an_absence_begins_with_a_shutdown),
 		TEST(test_a_follower_that_is_cut_off_is_absent),
 		TEST(test_an_old_log_under_new_checkpoints_is_stale),
 		TEST(test_a_peers_skipped_offsets_are_not_taken_for_compaction),
