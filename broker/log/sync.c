@@ -18,6 +18,28 @@
  * the removed segments durable, and only then is the active segment's file cut; the second syncs
  * that. Appends wait for both (SYNC_BARRIER).
  *
+ * What each change makes durable, in order, and what waits for that:
+ *
+ *	roll, flush.ms: segment, indexes and leader epochs; directory
+ *		-> the recovery point
+ *	flush.messages: the same
+ *		-> the high watermark, an acks=1 response, a follower's next fetch
+ *	log start: leader epochs; directory
+ *		-> deleting local and remote segments, the log start checkpoint; as in Kafka,
+ *		   not the response to DeleteRecords
+ *	local start of a tiered log: producer snapshots and leader epochs; directory
+ *		-> deleting the local segments
+ *	restart after the remote segments: producer snapshot and leader epochs; the segment's name
+ *		-> appends
+ *	incomplete replica: its flag file
+ *		-> appends
+ *	move to another directory: the copy, as far as the old log is flushed; its new name
+ *		-> deleting the old log
+ *
+ * While appends wait, a follower omits the partition from its fetches, a leader holds Produce
+ * requests in order, and coordinators get the retriable NOT_ENOUGH_REPLICAS. Shutdown waits for
+ * running jobs, so that it neither repeats a failed fsync nor marks that directory clean.
+ *
  * A failed fsync takes the log offline. After a shortage the requests remain, and the next tick
  * tries again. On a thread that may block (base/blocking.h), log_sync() runs the same jobs inside
  * the call. */
