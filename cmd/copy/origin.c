@@ -12,6 +12,12 @@
  * everything that they need together. It only fills caches: what it misses is looked up when it is
  * needed.
  *
+ * A replay needs at least 14 round trips: a connection (2), metadata and coordinators, the other
+ * brokers' connections (2), joining the group (3), its offsets, the letters, the origins' metadata,
+ * the records with their offsets, the commit, and leaving the group. A share group's originals add
+ * one. It takes more because it also checks which cluster the group belongs to, commits its
+ * starting point, and lists each kind of offset separately.
+ *
  * The progress is one offset for each partition, so a letter that cannot be routed ends its
  * partition, and the next run begins with it. With options.fallback it goes there instead. */
 #include "cmd/copy/copy_int.h"

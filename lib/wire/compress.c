@@ -205,7 +205,9 @@ static uint8_t *out_room(struct out *o, size_t *room_len)
 
 /* ---- Writing -------------------------------------------------------------------------------- */
 
-/* libdeflate is about twice as fast as zlib, but cannot compress a stream in parts. */
+/* libdeflate is about twice as fast as zlib, but cannot compress a stream in parts. Above level 1
+ * it may split 10 KB or more into several blocks where zlib writes one, and a broker then inflates
+ * the batch more slowly: see gzip_fast.h. */
 static int gzip_write_whole(struct compressor *c, int level, const uint8_t *data, size_t len,
 			    struct out *out)
 {

@@ -1,4 +1,6 @@
 /* Checks the header of a deflate block, then has libdeflate, zlib-ng or zlib inflate the stream.
+ * zlib takes about 2.4 times as long as libdeflate. ISA-L is not used because it accepts incomplete
+ * Huffman codes.
  * Source: RFC 1951 (3.2.7), RFC 1952; libdeflate's deflate_decompress.c */
 #include "wire/gzip_fast.h"
 
