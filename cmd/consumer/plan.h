@@ -1,5 +1,5 @@
 /* What a run reads and commits, decided once from the options and the client configuration.
- * kavka-consumer(1) has the rules as a table, under "What is read and committed". */
+ * kavka-consumer(1) has the rules as a table, under "Default range and commits". */
 #ifndef KAVKA_CMD_CONSUMER_PLAN_H
 #define KAVKA_CMD_CONSUMER_PLAN_H
 
