@@ -56,13 +56,16 @@ struct request {
 	struct list_node link;
 };
 
-/* Commands run with the credentials and files of the user who started the server. The token is not
- * a cookie, which browsers would also send to other users' ports of the same host. */
+/* The token is not a cookie, which browsers would also send to other users' ports of the host. */
+static bool request_has_token(const struct request *r)
+{
+	return http_guard_token(http_call_parameter(r->call, "token"), r->web->token);
+}
+
+/* Commands run with the credentials and files of the user who started the server. */
 static bool request_is_authorized(const struct request *r)
 {
-	const char *token = http_call_parameter(r->call, "token");
-
-	return http_guard_token(token, r->web->token) ||
+	return request_has_token(r) ||
 	       (!r->web->args->require_token &&
 		os_socket_peer_is_user(http_call_socket(r->call), geteuid()));
 }
@@ -320,6 +323,12 @@ static bool order_needs_permission(const struct order *order, const struct order
 	       (order->row->kind == ORDER_CHANGES && !place->lab);
 }
 
+/* A connection from the teacher's account may be a tunnel or a proxy that serves the class. */
+static bool order_needs_token(const struct order *order)
+{
+	return strcmp(order->row->command, "lab grade") == 0;
+}
+
 static void answer_run(struct request *r)
 {
 	struct order_place place = request_place(r);
@@ -336,6 +345,10 @@ static void answer_run(struct request *r)
 		answer_error(r, 403,
 			     "other users and machines need the token to run commands: open "
 			     "the address with ?token= that kavka web printed");
+	else if (order_needs_token(&r->order) && !request_has_token(r))
+		answer_error(r, 403,
+			     "grades require the token: open the address with ?token= that kavka "
+			     "web printed");
 	else if (!w->args->allow_changes && order_needs_permission(&r->order, &place))
 		answer_error(r, 403, "changing the cluster requires kavka web --allow-changes");
 	else if (w->child_count >= w->child_max)

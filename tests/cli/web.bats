@@ -384,6 +384,9 @@ looks()
 		runs "{\"command\":\"lab grade\",\"arguments\":[\"$lesson\"]}" 400
 		has '.error | test("not a built-in lesson")'
 	done
+	own_token='' runs '{"command":"lab grade"}' 403
+	own_token=$(grep -o 'token=.*' web) runs '{"command":"lab grade"}'
+	has '.error | test("has no students")'
 	for lesson in keys 2; do
 		runs "{\"command\":\"lab lesson\",\"arguments\":[\"$lesson\"]}"
 		has '.output[0].lesson == "keys"'
