@@ -5,17 +5,26 @@
 #define BLANKS " \t\n"
 #define CONTINUATION "\\\n"
 
+/* Also skips comments. `at` is not inside a word. */
 static const char *skip_blanks(const char *at)
 {
-	at += strspn(at, BLANKS);
-	while (strncmp(at, CONTINUATION, 2) == 0)
-		at += 2 + strspn(at + 2, BLANKS);
-	return at;
+	for (;;) {
+		at += strspn(at, BLANKS);
+		if (*at == '#')
+			at += strcspn(at, "\n");
+		else if (strncmp(at, CONTINUATION, 2) == 0)
+			at += 2;
+		else
+			return at;
+	}
 }
 
-static bool is_special(char c, char quote)
+/* Wildcards are not special: a shell, too, passes them on if no file matches. */
+static bool is_special(const char *at, char quote)
 {
-	return quote != '\'' && strchr(quote ? "$`" : "$`;<>()*?~#[{", c);
+	if (*at == '$' && (!at[1] || strchr(BLANKS, at[1]) || at[1] == quote))
+		return false;
+	return quote != '\'' && strchr(quote ? "$`" : "$`;<>(){", *at);
 }
 
 /* Unquotes the word at w->end into `to`, and advances w->end. Returns the word's length. */
@@ -37,7 +46,7 @@ static size_t shell_words_read(struct shell_words *w, char *to)
 		} else if (is_escape && at[1] && (!quote || strchr("\"\\$`", at[1]))) {
 			to[len++] = *++at;
 		} else {
-			if (!w->special && is_special(*at, quote))
+			if (!w->special && is_special(at, quote))
 				w->special = *at;
 			to[len++] = *at;
 		}

@@ -1,5 +1,5 @@
 /* Splits a command line into words by the quoting rules of a POSIX shell: single quotes, double
- * quotes, backslashes and continuation lines. Nothing is expanded. */
+ * quotes, backslashes, continuation lines and comments. Nothing is expanded. */
 #ifndef KAVKA_CMD_CLI_SHELL_WORDS_H
 #define KAVKA_CMD_CLI_SHELL_WORDS_H
 
@@ -12,7 +12,7 @@ struct shell_words {
 	unsigned count;
 	const char *end;     /* in the text: an unquoted '|' or '&', or the terminator */
 	const char *current; /* in the text: the start of the word that touches `end`, else `end` */
-	char special;        /* the first character that only a shell would interpret; 0: none */
+	char special;        /* the start of the first substitution or other operator; 0: none */
 	char open_quote;     /* the quote or backslash that the text ends in; 0: none */
 };
 

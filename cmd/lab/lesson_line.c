@@ -93,7 +93,7 @@ struct words {
 	char end; /* their terminator: '|', '&' or '\0' */
 };
 
-/* Shell syntax other than quoting is rejected, so that a line means the same as in a shell. */
+/* Substitutions and operators are rejected, so that a line means the same as in a shell. */
 static int words_read(struct words *w, const char *text, struct err *err)
 {
 	const struct shell_words split = shell_words_split(w->a, text);
@@ -454,7 +454,10 @@ int lesson_line_parse(struct lesson_line *out, struct arena *a, const struct lab
 	if (out->is_teachers && lab && lab->student)
 		return err_set(err, E_USAGE, "in a class, only the teacher runs %s", text);
 	out->is_beside = w->end == '&';
-	if (w->end == '|' || (w->end == '&' && w->at[strspn(w->at, " \t")]))
+
+	const struct shell_words rest = shell_words_split(a, w->at);
+
+	if (w->end == '|' || rest.count > 0 || *rest.end)
 		return err_set(err, E_USAGE, "a line can have only one command");
 	return 0;
 }

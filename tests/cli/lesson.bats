@@ -116,7 +116,7 @@ setup_file()
 	run -0 kavka lab lesson hints.txt <<-'END'
 		# Let's create it.
 		./bin/kafka-topics.sh --create \
-		  --topic "hin"'ted'
+		  --topic "hin"'ted' --config leader.replication.throttled.replicas=* # That's all.
 	END
 	[[ $output != *"shell syntax"* ]]
 }

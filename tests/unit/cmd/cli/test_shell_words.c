@@ -18,6 +18,8 @@ static void test_words_are_unquoted_and_not_expanded(void **state UNUSED)
 		{"'\\$x' \"\\$\\n\\\"\" ", "<\\$x><$\\n\">", "", 0},
 		{"a \\\n b\\\nc \"d\\\ne\" 'f\\\ng' ", "<a><bc><de><f\\\ng>", "", 0},
 		{"\"*$HOME\" ~", "<*$HOME><~>", "~", '$'},
+		{"a.* b? c=[d] \"^e$\" f$", "<a.*><b?><c=[d]><^e$><f$>", "f$", 0},
+		{"a#b '#' # it's $c | d", "<a#b><#>", "", 0},
 		{"a '|' | b", "<a><|>", "| b", 0},
 		{"a 'b c", "<a><b c>", "'b c", 0},
 	};
