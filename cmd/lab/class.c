@@ -135,19 +135,32 @@ static const char *student_prefix(struct arena *a, const struct student *student
 	return arena_printf(a, "%s" CLASS_SEPARATOR, student->user);
 }
 
-/* Marks a student of that name whom the list has not named yet, and returns the user, or NULL.
- * Unless `ids` is NULL, they must match those that are stored. */
-static const char *roster_match(struct roster *roster, const char *name, struct props *stored,
-				const struct class_ids *ids)
+/* How a row of a list is recognized as an enrolled student. Each rule is applied to all rows before
+ * the next, so that namesakes do not swap their grades when the order changes. */
+enum match_rule { MATCH_NAME_AND_IDS, MATCH_NAME, MATCH_LEGACY_NAME, MATCH_IDS, MATCH_RULE_COUNT };
+
+/* Marks and returns the student of that row, among those whom no other row has matched, or NULL. */
+static struct student *roster_match(struct roster *roster, struct props *stored,
+				    const struct class_names *names, unsigned row,
+				    enum match_rule rule)
 {
+	const char *name = rule == MATCH_LEGACY_NAME ? names->legacy_items[row] : names->items[row];
+	const struct class_ids ids = names->ids[row];
+	const char *owner = class_ids_owner(stored, ids);
+
 	for (unsigned i = 0; name && i < roster->count; i++) {
 		struct student *student = &roster->students[i];
+		const bool is_owner = owner && strcmp(student->user, owner) == 0;
 
-		if (!student->is_listed && strcmp(student->name, name) == 0 &&
-		    (!ids || class_ids_match(stored, student->user, *ids))) {
-			student->is_listed = true;
-			return student->user;
-		}
+		if (student->is_listed || (rule != MATCH_IDS && strcmp(student->name, name) != 0))
+			continue;
+		if (rule == MATCH_NAME_AND_IDS)
+			student->is_listed =
+				is_owner || class_ids_match(stored, student->user, ids);
+		else if (rule != MATCH_IDS || is_owner)
+			student->is_listed = !class_ids_conflict(stored, student->user, ids);
+		if (student->is_listed)
+			return student;
 	}
 	return NULL;
 }
@@ -182,14 +195,22 @@ static int roster_merge(struct roster *roster, const struct run *run, const stru
 	struct props stored;
 	int rc = class_ids_load(&stored, lab, err);
 
-	/* Ids decide first, so that namesakes do not swap their grades when the order changes. */
-	for (unsigned i = 0; i < names->count; i++)
-		users[i] = roster_match(roster, names->items[i], &stored, &names->ids[i]);
+	for (enum match_rule rule = 0; rule < MATCH_RULE_COUNT; rule++) {
+		for (unsigned i = 0; i < names->count; i++) {
+			struct student *student =
+				users[i] ? NULL : roster_match(roster, &stored, names, i, rule);
+
+			if (!student)
+				continue;
+			users[i] = student->user;
+			if (rule == MATCH_IDS) {
+				output_note(run, "the name of %s changes from %s to %s",
+					    student->user, student->name, names->items[i]);
+				student->name = names->items[i];
+			}
+		}
+	}
 	for (unsigned i = 0; i < names->count && rc == 0; i++) {
-		if (!users[i])
-			users[i] = roster_match(roster, names->items[i], NULL, NULL);
-		if (!users[i])
-			users[i] = roster_match(roster, names->legacy_items[i], NULL, NULL);
 		if (!users[i]) {
 			rc = roster_add(roster, lab->arena, names->items[i], err);
 			users[i] = roster->students[roster->count - 1].user;
@@ -203,7 +224,7 @@ static int roster_merge(struct roster *roster, const struct run *run, const stru
 	return rc;
 }
 
-/* A student who has left keeps access, and one whose name was corrected now has two users. */
+/* A student who has left keeps access, and one whose name was corrected may have two users. */
 static void roster_note_unlisted(const struct roster *roster, struct run *run)
 {
 	const char *users = "";
@@ -437,9 +458,10 @@ int class_enrol(struct run *run, const struct lab *lab, const struct class_names
 		roster_note_unlisted(&roster, run);
 	*count = roster.count;
 	added = (struct roster){roster.students + first, roster.count - first};
-	if (rc < 0 || added.count == 0)
+	if (rc < 0)
 		return rc;
-	rc = enrol_in_cluster(lab, &added, err);
+	if (added.count > 0)
+		rc = enrol_in_cluster(lab, &added, err);
 	if (rc == 0)
 		rc = enrol_files(lab, &added, err);
 	if (rc == 0)

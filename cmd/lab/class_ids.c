@@ -7,10 +7,12 @@
 #include "base/limits.h"
 
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #define IDS_FILE "secure/ids.properties"
 #define TITLES_MAX 64
+#define PERSONAL_ID_LEN_MIN 4
 
 int class_ids_load(struct props *stored, const struct lab *lab, struct err *err)
 {
@@ -65,6 +67,49 @@ bool class_ids_match(struct props *stored, const char *user, struct class_ids id
 		has_match = true;
 	}
 	return has_match;
+}
+
+/* Unlike a row number or a section, it stays with one person. The titles id and id2 are guesses
+ * for a list without a header, where they may be dates of birth. */
+static bool id_is_personal(const struct class_id *id)
+{
+	return strlen(id->value) >= PERSONAL_ID_LEN_MIN &&
+	       !word_in("Section section id id2", id->title, strlen(id->title));
+}
+
+const char *class_ids_owner(struct props *stored, struct class_ids ids)
+{
+	for (unsigned i = 0; i < ids.count; i++) {
+		const struct class_id *id = &ids.items[i];
+		const char *key = NULL;
+		unsigned count = 0;
+
+		for (size_t k = 0; k < stored->count; k++) {
+			const char *dot = strchr(stored->items[k].key, '.');
+
+			if (dot && strcmp(dot + 1, id->title) == 0 &&
+			    strcmp(stored->items[k].value, id->value) == 0) {
+				key = stored->items[k].key;
+				count++;
+			}
+		}
+		if (count == 1 && id_is_personal(id))
+			return arena_strndup(&stored->arena, key, strcspn(key, "."));
+	}
+	return NULL;
+}
+
+bool class_ids_conflict(struct props *stored, const char *user, struct class_ids ids)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < ids.count; i++) {
+		const struct class_id *id = &ids.items[i];
+		const char *old = ids_value(stored, user, id->title);
+
+		count += *old && id_is_personal(id) && strcasecmp(old, id->value) != 0;
+	}
+	return count > 1;
 }
 
 void class_ids_set(struct props *stored, const struct run *run, const char *user,

@@ -94,6 +94,10 @@ MUST_USE int class_ids_load(struct props *stored, const struct lab *lab, struct 
 MUST_USE int class_ids_save(const struct props *stored, const struct lab *lab, struct err *err);
 /* Whether one of `ids` is stored for the user, and none contradicts a stored one. */
 bool class_ids_match(struct props *stored, const char *user, struct class_ids ids);
+/* The user who alone has one of `ids`, or NULL. Row numbers and sections do not count. */
+const char *class_ids_owner(struct props *stored, struct class_ids ids);
+/* Whether `ids` are another person's: several differ from the user's. One may be a correction. */
+bool class_ids_conflict(struct props *stored, const char *user, struct class_ids ids);
 /* Notes each value that replaces another. An empty one replaces none. */
 void class_ids_set(struct props *stored, const struct run *run, const char *user,
 		   struct class_ids ids);

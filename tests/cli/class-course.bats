@@ -364,3 +364,17 @@ results()
 	enrol "Bo Ek,41,bo@x.test"
 	[ "$(as teacher lab grade any.txt boek --json | jq -r '.ids[].value' | xargs)" = "41 bo@x.test" ]
 }
+
+@test "course: a renamed student keeps the user, and a new namesake does not inherit it" {
+	enrol() { printf '%s\n' No,Name,ID,Email,Section "$@" | as teacher lab up --students - --quiet; }
+	names() { as teacher lab invite --json | jq -r '.user + "=" + .name' | grep ^kim | xargs; }
+
+	enrol "1,Kim Oh,5001,oh@x.test,Monday"
+	enrol "1,Kim Ray,5001,ray@x.test,Monday"
+	[ "$(names)" = "kimoh=Kim Ray" ]
+	enrol "1,Kim Yu,,,Monday"
+	enrol "1,Kim Ray,5002,ray2@x.test,Monday"
+	[ "$(names)" = "kimoh=Kim Ray kimyu=Kim Yu kimray=Kim Ray" ]
+	enrol "1,Kim Ray,5002,,Friday" "2,Kim Ray,5001,,Friday"
+	[[ $(as teacher lab grade topics kimray --step 1 --output csv) == *'"5002"'* ]]
+}
