@@ -41,6 +41,13 @@ def free_addresses(count):
     return [f"127.0.0.1:{port}" for port in harness.free_ports(count)]
 
 
+def implementation(options, name):
+    """A contender's kind and kavka binary, as the harness takes them."""
+    if name == "apache":
+        return "apache", options.binaries["kavka"]
+    return "kavka", options.binaries[name]
+
+
 class Broker:
     """`start` gives the seconds until it was ready."""
 
@@ -103,11 +110,9 @@ class Program(Broker, harness.Server):
 
 
 class Kavka(Program):
-    name = "kavka"
-
-    def __init__(self, build, directory):
-        super().__init__(directory / "kavka")
-        self.binary = build / "kavka"
+    def __init__(self, options, directory, name="kavka"):
+        super().__init__(directory / name)
+        self.name, self.binary = name, options.binaries[name]
         self.address, self.controller = free_addresses(2)
 
     def start(self):

@@ -8,7 +8,7 @@ import os
 import time
 
 import harness
-from brokers import CONNECT_JVM_OPTS, WAIT_S, wait_for
+from brokers import CONNECT_JVM_OPTS, WAIT_S, implementation, wait_for
 from figures import columns
 from jobs import Cluster, collect, record_count, require, running
 from workloads import values
@@ -25,10 +25,10 @@ ROW = """i, 'user-' || i % 100000, (ARRAY['created', 'paid', 'shipped'])[i % 3 +
 
 
 class Worker(harness.Worker):
-    def __init__(self, name, directory, broker):
+    def __init__(self, options, name, directory, broker):
         # The first two undo the script's options for a quick start.
         jvm = ["-XX:TieredStopAtLevel=4", "-XX:-UseSerialGC", *CONNECT_JVM_OPTS]
-        super().__init__(directory / f"worker-{name}", name, broker.binary,
+        super().__init__(directory / f"worker-{name}", *implementation(options, name),
                          {**os.environ, "CONNECT_PEERS": "debezium", "KAFKA_OPTS": " ".join(jvm)})
         self.name, self.broker = name, broker
 
@@ -146,9 +146,9 @@ class Postgres(harness.Postgres):
 def compare(options, directory, figures, title, measure):
     """One worker of each kind serves all rounds, so the first round warms up the JVM."""
     with contextlib.ExitStack() as stack:
-        broker = stack.enter_context(running(Cluster(options.build, directory / "connect")))
-        workers = [stack.enter_context(running(Worker(name, directory, broker)))
-                   for name in options.kinds]
+        broker = stack.enter_context(running(Cluster(options, directory / "connect")))
+        workers = [stack.enter_context(running(Worker(options, name, directory, broker)))
+                   for name in options.contenders]
         results = collect(options.rounds, lambda number: {
             worker.name: measure(worker, f"{worker.name}{number}") for worker in workers})
     add_results(figures, title, results)
@@ -214,10 +214,10 @@ def memory(options, directory, figures):
     count, percents = options.snapshot_rows, (10, 25, 50, 75, 100)
     results, resident = {}, {percent: {} for percent in percents}
     with (running(Postgres(directory)) as postgres,
-          running(Cluster(options.build, directory / "connect")) as broker):
+          running(Cluster(options, directory / "connect")) as broker):
         postgres.load("orders", count)
-        for name in options.kinds:
-            with running(Worker(name, directory, broker)) as worker:
+        for name in options.contenders:
+            with running(Worker(options, name, directory, broker)) as worker:
                 source = postgres.source(worker, name, "orders", "initial")
                 for percent in percents:
                     source.wait_for_records(count * percent // 100)

@@ -7,6 +7,9 @@ from datetime import date
 from pathlib import Path
 from statistics import median
 
+# A figure that is worse than the earlier release's by more than this fraction is a regression.
+TOLERANCE = 0.1
+
 
 def text(value):
     """Formats with three significant digits."""
@@ -15,6 +18,16 @@ def text(value):
     if value >= 100:
         return f"{value:,.0f}"
     return f"{value:.{1 if value >= 10 else 2 if value >= 0.1 else 3}f}"
+
+
+def rounded(value):
+    """The number that text() prints."""
+    return float(text(value).replace(",", ""))
+
+
+def quotient(over, under):
+    """Divides two figures as they are printed, so that a reader can check the result."""
+    return rounded(over) / rounded(under) if rounded(under) else None
 
 
 def ratio_text(value):
@@ -53,6 +66,33 @@ def by_round(over, under):
     return [a / b for a, b in zip(over, under) if b]
 
 
+def ratio_range(results, other):
+    """The lowest and the highest of the rounds' ratios of kavka to another contender."""
+    ratios = by_round(results.get("kavka", []), results.get(other, []))
+    return [min(ratios), max(ratios)] if ratios else None
+
+
+def comparison(row, other):
+    """kavka's figure divided by another contender's, and the range over the rounds."""
+    if other not in row["ratio_ranges"]:
+        return ""
+    ratio = ratio_text(quotient(row["values"]["kavka"], row["values"][other]))
+    low, high = map(ratio_text, row["ratio_ranges"][other])
+    return ratio if low == high else f"{ratio} ({low} to {high})"
+
+
+def is_rate(row):
+    return row["unit"].endswith("/s")
+
+
+def is_regression(row):
+    if "before" not in row["values"]:
+        return False
+    now, before = row["values"]["kavka"], row["values"]["before"]
+    loss = before - now if is_rate(row) else now - before
+    return loss > TOLERANCE * abs(before)
+
+
 class Figures:
     def __init__(self, directory):
         self.sections = []
@@ -67,16 +107,12 @@ class Figures:
     def add(self, title, results, unit, at=None):
         """`results`: each broker's (or client's) figure in each round, by name. A unit that ends in
         "/s" is a rate, for which higher is better. `at`: the point's position on a curve."""
-        ratios = by_round(results.get("kavka", []), results.get("apache", []))
-        of_baseline = by_round(results.get("kavka", []), results.get("baseline", []))
         row = {
             "title": title, "unit": unit, "at": at,
             "values": {name: median(values) for name, values in results.items() if values},
-            "ratio": [median(ratios), min(ratios), max(ratios)] if ratios else None,
-            "of_baseline": median(of_baseline) if of_baseline else None,
+            "ratio_ranges": {other: extremes for other in ("apache", "before")
+                             if (extremes := ratio_range(results, other))},
         }
-        if of_baseline and not unit.endswith("/s"):
-            row["of_baseline"] = 1 / row["of_baseline"] if row["of_baseline"] else None
         self.sections[-1]["rows"].append(row)
         print(self.line(row), flush=True)
 
@@ -84,21 +120,38 @@ class Figures:
     def line(row):
         values = row["values"]
         third = values.get("baseline", values.get("kcat"))
-        ratio = ""
-        if row["ratio"]:
-            middle, low, high = map(ratio_text, row["ratio"])
-            ratio = middle if low == high else f"{middle} ({low} to {high})"
+        of_baseline = None
+        if "kavka" in values and "baseline" in values:
+            ours = values["kavka"]
+            of_baseline = quotient(ours, third) if is_rate(row) else quotient(third, ours)
         unit = row["unit"] + (" (kcat)" if "kcat" in values else "")
         return (f"{row['title']:48}{text(values.get('apache')):>10}{text(values.get('kavka')):>10}"
-                f"{text(third):>10} {unit:11}{ratio:24}"
-                + (f"{row['of_baseline']:.0%}" if row["of_baseline"] else ""))
+                f"{text(third):>10} {unit:11}{comparison(row, 'apache'):23} "
+                + (f"{of_baseline:<12.0%}" if of_baseline else " " * 12)
+                + (f"before: {text(values['before'])}" if "before" in values else "")).rstrip()
+
+    def print_regressions(self):
+        lines = []
+        for section in self.sections:
+            for row in section["rows"]:
+                # An indented row is a detail of the last row that is not.
+                if not row["title"].startswith(" "):
+                    title = heading = row["title"]
+                else:
+                    title = f"{heading}, {row['title'].strip()}"
+                if is_regression(row):
+                    now, before = (text(row["values"][name]) for name in ("kavka", "before"))
+                    lines.append(f"{section['name']}: {title}: {now} against {before} "
+                                 f"{row['unit']}, ratio {comparison(row, 'before') or '-'}")
+        print(f"\nmore than {TOLERANCE:.0%} worse than before:", *(lines or ["none"]), sep="\n  ")
 
     def save(self, directory, version):
-        """Merges into figures.json, keeping the sections of other runs. Returns all sections."""
+        """Merges into figures.json, keeping the sections that this run has skipped or not measured.
+        Returns all sections."""
         path = directory / "figures.json"
         kept = json.loads(path.read_text()) if path.exists() else {}
         kept |= {section["name"]: {**section, "date": str(date.today()), "version": version,
                                    "machine": machine()}
-                 for section in self.sections}
+                 for section in self.sections if section["rows"]}
         path.write_text(json.dumps(kept, indent=1) + "\n")
         return kept

@@ -2,7 +2,6 @@
 leave most of the machine to the tools that are compared."""
 
 import contextlib
-import functools
 import json
 import os
 import resource
@@ -41,8 +40,8 @@ class Cluster(Kavka):
         """Its data is discarded, so nothing needs to be flushed."""
         self.kill()
 
-    def command(self, *args):
-        return [self.binary, *map(str, args), "--bootstrap-server", self.address]
+    def command(self, *args, binary=None):
+        return [binary or self.binary, *map(str, args), "--bootstrap-server", self.address]
 
     def run(self, *args):
         return subprocess.check_output(self.command(*args), text=True)
@@ -119,35 +118,48 @@ def record_count(options):
     return options.megabytes * 1000000 // RECORD_BYTES
 
 
-def mirror_round(source, target, mirror, count, codec, number):
-    """Both tools copy the same backlog, which builds up while MirrorMaker is suspended."""
-    topic, remote = mirror.topic, mirror.remote_topic
-    with mirror.suspended():
-        source.fill(topic, count, codec, number)
-        kavka = timed(source.command("migrate", "--to", target.address, "--topic", topic))
-        before = mirror.cpu_seconds()
-    seconds = wait_for("MirrorMaker", lambda: target.offsets(remote) >= count * (number + 1))
-    apache = {"seconds": seconds, "cpu": mirror.cpu_seconds() - before,
-              "peak_mb": mirror.memory_mb("VmHWM")}
-    with mirror.suspended():
-        expected = source.contents(topic)
-        source.empty(topic)
-        for copy in topic, remote:
-            require(target.contents(copy) == expected, f"{copy} differs from its source")
-            target.empty(copy)
-    return {"apache": apache, "kavka": kavka}
+def migrate_rounds(options, directory, codec):
+    """All tools copy the same backlog, which builds up while MirrorMaker is suspended."""
+    topic, count = f"events-{codec}", record_count(options)
+
+    def measure(number):
+        with suspended():
+            source.fill(topic, count, codec, number)
+            results = {name: timed(source.command("migrate", "--to", targets[name].address,
+                                                  "--topic", topic, binary=binary))
+                       for name, binary in options.binaries.items()}
+            before = mirror and mirror.cpu_seconds()
+        if mirror:
+            seconds = wait_for("MirrorMaker", lambda: (
+                mirror.target.offsets(mirror.remote_topic) >= count * (number + 1)))
+            results["apache"] = {"seconds": seconds, "cpu": mirror.cpu_seconds() - before,
+                                 "peak_mb": mirror.memory_mb("VmHWM")}
+        with suspended():
+            expected = source.contents(topic)
+            source.empty(topic)
+            for name, target in targets.items():
+                copy = mirror.remote_topic if name == "apache" else topic
+                require(target.contents(copy) == expected, f"{name}'s copy differs from its source")
+                target.empty(copy)
+        return results
+
+    with contextlib.ExitStack() as stack:
+        source = stack.enter_context(running(Cluster(options, directory / "source")))
+        targets = {name: stack.enter_context(running(Cluster(options, directory / f"to-{name}")))
+                   for name in options.contenders}
+        source.create(topic)
+        mirror, suspended = None, contextlib.nullcontext
+        if "apache" in targets:
+            mirror = stack.enter_context(running(
+                MirrorMaker(directory, source, targets["apache"], topic, codec)))
+            suspended = mirror.suspended
+        return collect(options.rounds, measure)
 
 
 def migrate(options, directory, figures):
     count = record_count(options)
     for codec, title in ("none", "uncompressed"), ("lz4", "lz4"):
-        topic = f"events-{codec}"
-        with (running(Cluster(options.build, directory / "source")) as source,
-              running(Cluster(options.build, directory / "target")) as target):
-            source.create(topic)
-            with running(MirrorMaker(directory, source, target, topic, codec)) as mirror:
-                results = collect(options.rounds, functools.partial(
-                    mirror_round, source, target, mirror, count, codec))
+        results = migrate_rounds(options, directory, codec)
         figures.add(f"records copied, {title}",
                     columns(results, lambda r: count / 1000 / r["seconds"]), "1,000/s")
         figures.add("  CPU time of the tool",
@@ -155,16 +167,18 @@ def migrate(options, directory, figures):
         figures.add("  peak memory of the tool", columns(results, "peak_mb"), "MB")
 
 
-def backup_round(source, topic, count):
+def backup_round(binaries, source, topic, count):
     """Each result is deleted before the next is written, so that all get the same memory."""
     store, file = source.directory / "backup", source.directory / "file"
-    results = {"backup": timed(source.command("backup", store))}
-    size = sum(log.stat().st_size for log in store.glob("records/*/*/*.log"))
-    report = subprocess.check_output([source.binary, "backup", store, "--verify", "--json"])
-    saved = sum(json.loads(line).get("records", 0) for line in report.splitlines())
-    require(saved == count, f"the backup has {saved} of {count} records")
-    shutil.rmtree(store)
-    os.sync()
+    results = {}
+    for name, binary in binaries.items():
+        results[name] = timed(source.command("backup", store, binary=binary))
+        size = sum(log.stat().st_size for log in store.glob("records/*/*/*.log"))
+        report = subprocess.check_output([binary, "backup", store, "--verify", "--json"])
+        saved = sum(json.loads(line).get("records", 0) for line in report.splitlines())
+        require(saved == count, f"the backup has {saved} of {count} records")
+        shutil.rmtree(store)
+        os.sync()
 
     total = json.loads(source.run("perf", "consume", "--topic", topic, "--num-records", count,
                                   "--json"))
@@ -187,17 +201,19 @@ def backup_round(source, topic, count):
 
 def backup(options, directory, figures):
     count = record_count(options)
-    with running(Cluster(options.build, directory)) as source:
+    with running(Cluster(options, directory)) as source:
         source.create("events")
         source.fill("events", count, "none", 0)
         os.sync()
-        results = collect(options.rounds, lambda _: backup_round(source, "events", count))
+        results = collect(options.rounds,
+                          lambda _: backup_round(options.binaries, source, "events", count))
     rates = columns(results, lambda r: r["megabytes"] / r["seconds"])
+    own = {name: results[name] for name in options.binaries}
+    own_rates = {name: rates[name] for name in own}
     for name, title in (("perf", "perf consume, which writes nothing"),
                         ("consumer", "consumer to a file, with fsync"),
                         ("disk", "dd from /dev/zero, with fsync")):
-        figures.add(f"beside {title}", {"kavka": rates["backup"], "baseline": rates[name]}, "MB/s")
-    own = {"kavka": results["backup"]}
+        figures.add(f"beside {title}", {**own_rates, "baseline": rates[name]}, "MB/s")
     figures.add("CPU time of backup", columns(own, lambda r: r["cpu"] * 1e6 / r["megabytes"]),
                 "us/MB")
     figures.add("peak memory of backup", columns(own, "peak_mb"), "MB")
@@ -210,14 +226,16 @@ def apply(options, directory, figures):
         path.write_text("version: 1\ntopics:\n" + "".join(
             f"  - name: topic-{i}\n    partitions: 1\n    replicationFactor: 1\n"
             "    config:\n      retention.ms: 3d\n" for i in range(count)))
-        with running(Cluster(options.build, directory / "apply")) as cluster:
-            created = timed(cluster.command("apply", path))
-            cluster.wait_until_idle()  # the partitions are being opened
-            # With --dry-run, any difference from the file is an error.
-            checked = timed(cluster.command("apply", path, "--dry-run"))
-            listed = len(cluster.run("topics", "--list").splitlines())
-            require(listed == count, f"apply created {listed} of {count} topics")
-        for title, result in ("creation acknowledged", created), ("checked for drift", checked):
-            figures.add(f"{count} topics: {title}", {"kavka": [result["seconds"]]}, "s")
-            figures.add("  CPU time of the tool", {"kavka": [result["cpu"]]}, "s")
-            figures.add("  peak memory of the tool", {"kavka": [result["peak_mb"]]}, "MB")
+        created, checked = {}, {}
+        for name in options.binaries:
+            with running(Cluster(options, directory / "apply", name)) as cluster:
+                created[name] = [timed(cluster.command("apply", path))]
+                cluster.wait_until_idle()  # the partitions are being opened
+                # With --dry-run, any difference from the file is an error.
+                checked[name] = [timed(cluster.command("apply", path, "--dry-run"))]
+                listed = len(cluster.run("topics", "--list").splitlines())
+                require(listed == count, f"apply created {listed} of {count} topics")
+        for title, results in ("creation acknowledged", created), ("checked for drift", checked):
+            figures.add(f"{count} topics: {title}", columns(results, "seconds"), "s")
+            figures.add("  CPU time of the tool", columns(results, "cpu"), "s")
+            figures.add("  peak memory of the tool", columns(results, "peak_mb"), "MB")

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import time
 
+from brokers import implementation
 from figures import columns
 from harness import SUPPORT
 
@@ -38,13 +39,13 @@ def on_apache(test, directory):
 
 
 def measure(bench):
-    test = ["sh", "-ec", TEST, bench.options.build / "kavka"]
-    contenders = {"apache": on_apache, "kavka": on_kavka}
-    results = {name: [] for name in bench.options.kinds}
+    runners = {"apache": on_apache, "kavka": on_kavka}
+    results = {name: [] for name in bench.options.contenders}
     for number in range(bench.options.rounds + 1):
         for name, rounds in results.items():
+            kind, binary = implementation(bench.options, name)
             begin = time.monotonic()
-            output = contenders[name](test, bench.directory / "test-cluster")
+            output = runners[kind](["sh", "-ec", TEST, binary], bench.directory / "test-cluster")
             ms = (time.monotonic() - begin) * 1000
             if sorted(map(int, output.split())) != list(range(1, RECORD_COUNT + 1)):
                 sys.exit(f"{name}: the consumer did not receive the records")

@@ -6,7 +6,7 @@ A page marks the place of a table with `<!-- figures: NAME -->` and `<!-- end of
 import re
 from dataclasses import dataclass
 
-from figures import ratio_text, text
+from figures import ratio_text, rounded, text
 
 COLUMNS = {"kavka": "kavka", "apache": "Apache Kafka", "baseline": "baseline", "kcat": "kcat"}
 SECONDS = {"ns each": 1e-9, "us": 1e-6, "us/request": 1e-6, "ms": 1e-3, "s": 1.0}
@@ -121,16 +121,17 @@ def find(row: Row, sections: dict) -> dict:
     return found
 
 
-def quantity(value: float | None, unit: str) -> str:
-    if value is None:
-        return ""
+def quantity(value: float, unit: str) -> tuple[str, float]:
+    """The text of a figure, and the value that this text stands for."""
     if unit == "1,000/s":
-        return f"{float(f'{value * 1000:.3g}'):,.0f}/s"
-    if unit not in SECONDS:
-        return f"{text(value)} {unit}"
-    seconds = value * SECONDS[unit]
-    scale, name = next(((s, n) for s, n in ((1, "s"), (1e-3, "ms")) if seconds >= s), (1e-6, "µs"))
-    return f"{text(seconds / scale)} {name}"
+        rate = float(f"{value * 1000:.3g}")
+        return f"{rate:,.0f}/s", rate
+    scale = 1
+    if unit in SECONDS:
+        value *= SECONDS[unit]
+        scale, unit = next(((s, n) for s, n in ((1, "s"), (1e-3, "ms")) if value >= s),
+                           (1e-6, "µs"))
+    return f"{text(value / scale)} {unit}", rounded(value / scale) * scale
 
 
 def table(rows: list[Row], sections: dict, columns: list[str]) -> str:
@@ -139,9 +140,12 @@ def table(rows: list[Row], sections: dict, columns: list[str]) -> str:
     lines = [["", COLUMNS["kavka"], COLUMNS["apache"], "ratio", *(COLUMNS[c] for c in columns)],
              ["---", *["---:"] * (3 + len(columns))]]
     for row, figure in zip(rows, figures, strict=True):
-        cells = [quantity(figure["values"].get(name), figure["unit"])
-                 for name in ("kavka", "apache", *columns)]
-        cells.insert(2, ratio_text(figure["ratio"][0]) if figure["ratio"] else "")
+        texts, printed = {}, {}
+        for name, value in figure["values"].items():
+            texts[name], printed[name] = quantity(value, figure["unit"])
+        if printed.get("apache"):
+            texts["ratio"] = ratio_text(printed["kavka"] / printed["apache"])
+        cells = [texts.get(name, "") for name in ("kavka", "apache", "ratio", *columns)]
         lines.append([row.label, *cells])
     return "".join("| " + " | ".join(cells) + " |\n" for cells in lines)
 

@@ -104,7 +104,8 @@ def draw(sections, directory):
         for row in rows:
             if row["at"][0] == curve and row["title"].strip() == what:
                 for name, value in row["values"].items():
-                    curves.setdefault(name, {})[row["at"][1]] = value
+                    if name in NAMES:
+                        curves.setdefault(name, {})[row["at"][1]] = value
         if any(len(points) > 1 for points in curves.values()):
             (directory / f"{file}.svg").write_text(picture(
                 title, below, {name: points.items() for name, points in curves.items()}))

@@ -14,7 +14,7 @@ import connect
 import counts
 import jobs
 import one_test
-from brokers import JVM_OPTS, Apache, Baseline, Broker, Kavka
+from brokers import JVM_OPTS, Apache, Baseline, Broker, Kavka, implementation
 from figures import columns
 from harness import CACHE, SUPPORT
 from workloads import Workloads
@@ -51,11 +51,11 @@ class Bench:
         self.started = []
 
     def fresh(self, name):
-        """Both brokers and, last, the baseline: not started, in a new directory."""
+        """The contenders' brokers and, last, the baseline: not started, in a new directory."""
         directory = self.directory / name
-        apache = [Apache(directory)] if "apache" in self.options.kinds else []
-        return [*apache, Kavka(self.options.build, directory),
-                Baseline(self.options.build, directory)]
+        brokers = [Apache(directory) if one == "apache" else Kavka(self.options, directory, one)
+                   for one in self.options.contenders]
+        return [*brokers, Baseline(self.options.build, directory)]
 
     def start_all(self, brokers):
         for broker in brokers:
@@ -305,13 +305,14 @@ class Bench:
             "apache": ([SUPPORT / "apache-bin" / "kafka-console-producer", *at],
                        [SUPPORT / "apache-bin" / "kafka-console-consumer", "--from-beginning",
                         "--max-messages", str(lines), *at]),
-            "kavka": ([kavka.binary, "producer", *at],
-                      [kavka.binary, "consumer", "--from-beginning", "--max-messages", str(lines),
-                       *at]),
             "kcat": (["kcat", "-P", "-b", kavka.address, "-t"],
                      ["kcat", "-C", "-q", "-o", "beginning", "-c", str(lines), "-b", kavka.address,
                       "-t"]),
         }
+        for name, binary in self.options.binaries.items():
+            tools[name] = ([binary, "producer", *at],
+                           [binary, "consumer", "--from-beginning", "--max-messages", str(lines),
+                            *at])
 
         def run(command, topic, **streams):
             begin, before = time.monotonic(), os.times().children_user + os.times().children_system
@@ -320,9 +321,10 @@ class Bench:
             return {"rate": lines / (time.monotonic() - begin),
                     "cpu_us": (now.children_user + now.children_system - before) * 1e6}
 
-        results = {name: [] for name in tools}
+        results = {name: [] for name in (*self.options.contenders, "kcat")}
         for number in range(self.options.rounds + 1):
-            for name, (produce, consume) in tools.items():
+            for name, rounds in results.items():
+                produce, consume = tools[name]
                 topic = f"console-{name}-{number}"
                 with subprocess.Popen(["cat", path], stdout=subprocess.PIPE) as cat:
                     produced = run(produce, topic, stdin=cat.stdout, stdout=subprocess.DEVNULL,
@@ -330,7 +332,7 @@ class Bench:
                 consumed = run(consume, topic, stdout=subprocess.DEVNULL,
                                stderr=subprocess.DEVNULL)
                 if number > 0:
-                    results[name].append({"produced": produced, "consumed": consumed})
+                    rounds.append({"produced": produced, "consumed": consumed})
         for way in "produced", "consumed":
             self.figures.add(f"lines {way}", columns(
                 results, lambda r, way=way: r[way]["rate"] / 1000), "1,000/s")
@@ -380,16 +382,17 @@ class Bench:
 
     @contextlib.contextmanager
     def three_nodes(self, name, **settings):
-        """A cluster of Apache's, and one of kavka's."""
+        """A cluster of each contender."""
         sys.path.insert(0, str(SUPPORT.parent / "interop" / "mixed"))
         import cluster as mixed
 
         clusters = []
         try:
-            for kind in self.options.kinds:
-                c = mixed.Cluster(self.directory / f"{name}-{kind}", jvm=JVM_OPTS,
-                                  binary=self.options.build / "kavka", **settings)
-                c.name = kind
+            for contender in self.options.contenders:
+                kind, binary = implementation(self.options, contender)
+                c = mixed.Cluster(self.directory / f"{name}-{contender}", jvm=JVM_OPTS,
+                                  binary=binary, **settings)
+                c.name = contender
                 clusters.append(c)
                 for number in 1, 2, 3:
                     c.add(number, kind=kind)
@@ -502,8 +505,8 @@ class Bench:
         self.many([1000, 10000, 100000, 500000], "slope")
 
     def migrate(self):
-        """`kavka migrate` beside Apache's MirrorMaker 2, between the same two kavka brokers: keyed
-        JSON records of 500 B in six partitions."""
+        """`kavka migrate` beside Apache's MirrorMaker 2, between kavka brokers: keyed JSON records
+        of 500 B in six partitions."""
         jobs.migrate(self.options, self.directory, self.figures)
 
     def backup(self):

@@ -210,12 +210,13 @@ class Workloads:
         broker = next(broker for broker in self.brokers if broker.name == "kavka")
         # The tool has keys since Kafka 4.4, whose jar is in the set "suite".
         jars = CACHE / "java" / "suite"
-        require(jars.exists() or "apache" not in self.options.kinds,
+        require(jars.exists() or self.options.no_apache,
                 "Apache's tool is not installed (run tests/support/peers suite)")
         tools = {"apache": ["java", *JVM_OPTS, "-cp", f"{jars}/*",
                             f"-Dlog4j2.configurationFile={SUPPORT}/apache/tools-log4j2.properties",
                             "org.apache.kafka.tools.ProducerPerformance"],
-                 "kavka": [broker.binary, "perf", "produce"]}
+                 **{name: [binary, "perf", "produce"]
+                    for name, binary in self.options.binaries.items()}}
 
         def measure(tool, name, partitions):
             topic = Topic(self, broker, name, partitions)
@@ -232,7 +233,7 @@ class Workloads:
         for partitions in partition_counts:
             results = collect(self.options.rounds, lambda number, partitions=partitions: {
                 name: measure(tools[name], f"library-{partitions}-{name}-{number}", partitions)
-                for name in self.options.kinds})
+                for name in self.options.contenders})
             user = columns(results, lambda r: r["user"] * 1e9 / self.count)
             self.figures.add(f"records produced, {partitions} partition{'s' * (partitions > 1)}",
                              columns(results, lambda r: self.count / 1000 / r["seconds"]),
