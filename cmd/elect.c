@@ -46,7 +46,7 @@ static const struct opt elect_opts[] = {
 		 "elects a live replica of a leaderless partition, which may lose records."},
 	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN,
 	 .summary = "Only show the candidates and possible losses",
-	 .help = "Only show the candidates, which would be elected, and what would be lost."},
+	 .help = "Only show the candidates, the resulting leader and the data loss."},
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
 	 .help = "The topic of the partition to elect a leader for."},
 	{"partition", OPT_INT, AT(partition), .arg = "partition", .min = 0, .max = INT32_MAX,

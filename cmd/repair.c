@@ -44,7 +44,7 @@ static const struct opt repair_opts[] = {
 
 static const struct example repair_examples[] = {
 	{"kavka repair", "list damaged replicas and lost offsets"},
-	{"kavka repair -t orders --skip-lost", "let consumers pass the lost offsets"},
+	{"kavka repair -t orders --skip-lost", "let consumers skip the lost offsets"},
 	{0},
 };
 

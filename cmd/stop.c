@@ -34,7 +34,7 @@ static const struct opt stop_opts[] = {
 	 .words = "broker controller",
 	 .help = "Stop only nodes with this role: broker or controller."},
 	{"zookeeper", OPT_FLAG, AT(zookeeper), .flags = OPT_OWN,
-	 .summary = "Stop ZooKeeper or its stand-in instead",
+	 .summary = "Stop zookeeper-server-start instead",
 	 .help = "Stop zookeeper-server-start, and any real ZooKeeper, instead of the brokers."},
 	OPT_END,
 };

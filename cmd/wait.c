@@ -41,8 +41,8 @@ static const struct opt wait_opts[] = {
 	OPTS_PROPERTY,
 	OPTS_OUTPUT,
 	{"ready", OPT_FLAG, AT(ready), .summary = "Wait until a topic could be created",
-	 .help = "Wait until every live broker answers and a topic could be created; the default "
-		 "without another condition."},
+	 .help = "Wait until every live broker responds and a topic could be created; the "
+		 "default without another condition."},
 	{"brokers", OPT_INT, AT(brokers), .arg = "count", .min = 1, .max = INT32_MAX,
 	 .help = "Wait until at least this many brokers are live."},
 	{"topic", OPT_LIST, AT(topics), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
@@ -61,7 +61,7 @@ static const struct opt wait_opts[] = {
 	{"members", OPT_INT, AT(members), .arg = "count", .min = 1, .max = INT32_MAX,
 	 .needs = "group", .help = "As --stable, with at least this many members."},
 	{"caught-up", OPT_FLAG, AT(caught_up), .needs = "group",
-	 .summary = "Wait until the group has consumed what exists now",
+	 .summary = "Wait until the group has read the current records",
 	 .help = "Wait until the group has committed the records that existed at the start."},
 	{"max-lag", OPT_INT, AT(max_lag), .arg = "records", .min = 0, .max = INT64_MAX,
 	 .needs = "group", .summary = "Wait until the group's lag is at most this",

@@ -103,7 +103,7 @@ static const struct verb acls_verbs[] = {
 		      " resource-pattern-type force",
 	 .examples = EXAMPLES({"kavka acls list orders", "list the ACLs of a topic"},
 			      {"kavka acls remove orders --allow-principal User:alice --producer",
-			       "remove some"})},
+			       "revoke producer access"})},
 	{0},
 };
 

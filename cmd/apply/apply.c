@@ -32,8 +32,8 @@ static const struct opt apply_opts[] = {
 	 .help = "A YAML or JSON file, a directory of them, or - for stdin; may be repeated."},
 	{"dry-run", OPT_FLAG, AT(dry_run),
 	 .help = "Print and validate the plan but change nothing; exit with 8 if it is not empty."},
-	{"prune", OPT_FLAG, AT(prune), .summary = "Also delete what the files do not have",
-	 .help = "Also delete the topics, configs, ACLs and quotas that the files do not have."},
+	{"prune", OPT_FLAG, AT(prune), .summary = "Also delete resources missing from the files",
+	 .help = "Also delete the topics, configs, ACLs and quotas missing from the files."},
 	{"yes", OPT_FLAG, AT(yes), .brief = 'y', .help = "Prune without asking for confirmation."},
 	{"json", OPT_FLAG, AT(json), .help = "Print one JSON object per change, with its result."},
 	{"quiet", OPT_FLAG, AT(quiet), .help = "Print the plan and errors only."},
@@ -43,9 +43,9 @@ static const struct opt apply_opts[] = {
 static const struct verb apply_verbs[] = {{.object = "file"}, {0}};
 
 static const struct example apply_examples[] = {
-	{"kavka apply cluster.yaml", "create and alter what differs"},
+	{"kavka apply cluster.yaml", "apply the differences"},
 	{"kavka apply cluster.yaml --dry-run", "only show the plan; exit 8 on drift"},
-	{"kavka apply cluster.yaml --prune", "also delete what the file does not have"},
+	{"kavka apply cluster.yaml --prune", "also delete unlisted resources"},
 	{0},
 };
 

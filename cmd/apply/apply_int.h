@@ -26,7 +26,7 @@ struct selection_args {
 		"only", OPT_LIST, AT(selection.sections), \
 			.arg = "sections", .complete = COMPLETE_WORDS, \
 			.words = "topics acls quotas brokers", \
-			.summary = "Only these of topics, acls, quotas, brokers", \
+			.summary = "Sections: topics, acls, quotas, brokers", \
 			.help = "Only these sections, separated by commas: topics, acls, quotas, " \
 				"brokers." \
 	}

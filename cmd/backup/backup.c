@@ -62,16 +62,16 @@ static const struct opt backup_opts[] = {
 	 .help = "Only the topics that match this regular expression or comma-separated list, with "
 		 "their ACLs and group offsets."},
 	{"exclude-topic", OPT_STRING, AT(exclude_topic), .arg = "pattern",
-	 .complete = COMPLETE_TOPIC, .summary = "Leave out the topics that match",
-	 .help = "Leave out the topics that match this regular expression or comma-separated "
+	 .complete = COMPLETE_TOPIC, .summary = "Exclude the topics that match",
+	 .help = "Exclude the topics that match this regular expression or comma-separated "
 		 "list."},
 	{"exclude", OPT_LIST, AT(exclude), .arg = "parts", .complete = COMPLETE_WORDS,
 	 .words = "acls quotas brokers groups",
-	 .summary = "Leave out acls, quotas, brokers or groups",
-	 .help = "Leave out acls, quotas, brokers (their dynamic configs) or groups; "
+	 .summary = "Exclude acls, quotas, brokers or groups",
+	 .help = "Exclude acls, quotas, brokers (their dynamic configs) or groups; "
 		 "comma-separated."},
 	{"retention", OPT_STRING, offsetof(struct backup_args, retention), .arg = "duration",
-	 .summary = "Drop what the cluster deleted this long ago",
+	 .summary = "Expire deleted records after this long",
 	 .help = "Remove the records and topics that the cluster deleted at least this long ago, "
 		 "such as 30d."},
 	{"dry-run", OPT_FLAG, AT(dry_run),
@@ -81,7 +81,7 @@ static const struct opt backup_opts[] = {
 	 .help = "List the backup's topics and check all of its checksums; needs no cluster."},
 	{"checkpoint-ms", OPT_INT, AT(commit_ms), .arg = "ms", .value = "2000", .min = 1,
 	 .max = INT32_MAX,
-	 .help = "The time between the checkpoints that a repeated run resumes from."},
+	 .help = "The interval between checkpoints for resuming an interrupted run."},
 	{"allow-unconditional-writes", OPT_FLAG, offsetof(struct backup_args, allows_unconditional),
 	 .summary = "Accept an S3 server that lacks If-Match",
 	 .help = "Accept an S3 server without conditional writes, on which a delayed request of an "

@@ -32,10 +32,10 @@ static const struct opt restore_opts[] = {
 	{"topic", OPT_STRING, AT(topic), .arg = "pattern", .brief = 't',
 	 .summary = "Only the topics that match",
 	 .help = "Only the backup's topics that match this regular expression or comma-separated "
-		 "list, deleted ones too, with their ACLs and group offsets."},
+		 "list, including deleted ones, with their ACLs and group offsets."},
 	{"exclude-topic", OPT_STRING, AT(exclude_topic), .arg = "pattern",
-	 .summary = "Leave out the topics that match",
-	 .help = "Leave out the topics that match this regular expression or comma-separated "
+	 .summary = "Exclude the topics that match",
+	 .help = "Exclude the topics that match this regular expression or comma-separated "
 		 "list."},
 	{"as", OPT_STRING, AT_OWN(as), .arg = "name",
 	 .summary = "Restore under this name (%t: the original)",
@@ -49,8 +49,8 @@ static const struct opt restore_opts[] = {
 	 .help = "This generation of a recreated topic, as kavka backup --verify lists them."},
 	{"exclude", OPT_LIST, AT(exclude), .arg = "parts", .complete = COMPLETE_WORDS,
 	 .words = "configs acls quotas brokers groups",
-	 .summary = "Leave out configs, acls, quotas, brokers, groups",
-	 .help = "Leave out configs (of topics), acls, quotas, brokers (their dynamic configs) or "
+	 .summary = "Exclude configs, acls, quotas, brokers, groups",
+	 .help = "Exclude configs (of topics), acls, quotas, brokers (their dynamic configs) or "
 		 "groups; comma-separated."},
 	{"append", OPT_FLAG, AT_OWN(append), .needs = "topic",
 	 .help = "Append the records to topics that are in use; implies --exclude "
@@ -59,7 +59,7 @@ static const struct opt restore_opts[] = {
 	 .help = "Restore only group offsets, in the original topics or in restored ones."},
 	{"group", OPT_LIST, AT_OWN(groups), .arg = "group", .complete = COMPLETE_GROUP,
 	 .summary = "Restore the offsets of only this group",
-	 .help = "Restore the offsets of only this group, even if that moves it backward; may be "
+	 .help = "Restore the offsets of only this group, even if that rewinds it; may be "
 		 "repeated."},
 	{"cluster-wide", OPT_FLAG, AT_OWN(cluster_wide),
 	 .help = "Apply broker defaults, default quotas and ACLs even if they affect topics that "
@@ -70,10 +70,10 @@ static const struct opt restore_opts[] = {
 	 .help = "Run all checks and show what would be restored, but change nothing."},
 	{"checkpoint-ms", OPT_INT, AT(commit_ms), .arg = "ms", .value = "2000", .min = 1,
 	 .max = INT32_MAX,
-	 .help = "The time between the checkpoints that a repeated run resumes from."},
+	 .help = "The interval between checkpoints for resuming an interrupted run."},
 	{"no-transactions", OPT_FLAG, AT_OWN(no_transactions),
-	 .help = "Write no transaction markers, which mislead seeks by timestamp; after a failure, "
-		 "the unfinished target topics must be deleted."},
+	 .help = "Write no transaction markers, which distort timestamp lookups; after a "
+		 "failure, the unfinished target topics must be deleted."},
 	OPT_END,
 };
 

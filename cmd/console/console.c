@@ -26,7 +26,7 @@ static const struct opt console_opts[] = {
 	{"group", OPT_STRING, AT(group), .arg = "group", .complete = COMPLETE_GROUP,
 	 .needs = "topic", .help = "Consume in this group, and commit offsets."},
 	{"key-delimiter", OPT_STRING, AT(key_delimiter), .arg = "text", .brief = 'K',
-	 .help = "Split each line into key and value here."},
+	 .help = "The separator between key and value."},
 	OPTS_DECODING,
 	OPT_END,
 };

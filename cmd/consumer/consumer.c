@@ -77,8 +77,8 @@ static const struct opt consumer_opts[] = {
 		 "committed."},
 	{"assign", OPT_FLAG, AT(skips_generated_group), .flags = OPT_OWN,
 	 .summary = "Do not join a generated group",
-	 .help = "As kafka-console-consumer, assign the partitions instead of joining a generated "
-		 "group."},
+	 .help = "When invoked as kafka-console-consumer, assign the partitions instead of "
+		 "joining a generated group."},
 	{"isolation-level", OPT_STRING, AT(isolation_level), .arg = "isolation_level",
 	 .complete = COMPLETE_WORDS, .words = "read_uncommitted read_committed",
 	 .value = "read_uncommitted",

@@ -13,7 +13,7 @@ static const struct opt share_opts[] = {
 	 .help = "The share group to join; defaults to console-share-consumer."},
 	{"reject", OPT_FLAG, AT(is_rejected), .summary = "Reject the printed records",
 	 .help = "Reject records after printing them, so that they are not redelivered."},
-	{"release", OPT_FLAG, AT(is_released), .summary = "Have the printed records redelivered",
+	{"release", OPT_FLAG, AT(is_released), .summary = "Release records for redelivery",
 	 .help = "Release records after printing them, so that they are redelivered to any "
 		 "member."},
 	{"reject-message-on-error", OPT_FLAG, AT(skip_on_error),

@@ -37,7 +37,7 @@ static const struct opt groups_opts[] = {
 	{"validate-regex", OPT_STRING, AT(validate_regex), .arg = "regex",
 	 .help = "Check that this is a valid regular expression for a topic subscription."},
 	{"topic", OPT_LIST, AT(topics), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
-	 .summary = "A topic to list by or reset, or topic:0,1",
+	 .summary = "A topic, or partitions as topic:0,1",
 	 .help = "A topic, or some of its partitions as topic:0,1; may be repeated. With --list, "
 		 "only the groups that read one of these topics."},
 	{"all-topics", OPT_FLAG, AT(all_topics),
@@ -58,7 +58,7 @@ static const struct opt groups_opts[] = {
 	 .help = "Print up to this many records of each partition."},
 	{"isolation-level", OPT_STRING, AT(isolation_level), .arg = "level", .flags = OPT_OWN,
 	 .complete = COMPLETE_WORDS, .words = "read_uncommitted read_committed",
-	 .help = "Print what a consumer with this isolation level receives; by default, aborted "
+	 .help = "The isolation level for --peek; by default, aborted "
 		 "records are skipped and those of open transactions are printed."},
 	OPTS_RECORD_FORMAT,
 	{"formatter-property", OPT_LIST, AT(formatter.properties), .arg = "prop", .flags = OPT_OWN,
@@ -127,7 +127,7 @@ static const struct verb groups_verbs[] = {
 		 {"kavka groups delete billing --dry-run", "check that it can be deleted"},
 		 {"kavka groups delete billing", "delete it and its offsets"})},
 	{"reset seek", "reset-offsets", "group", .operands = "group ...",
-	 .summary = "move the offsets of groups that have no members",
+	 .summary = "reset the offsets of groups that have no members",
 	 .options = "topic all-topics all-groups to to-earliest to-latest to-datetime "
 		    "by-duration to-offset shift-by to-current from-file export dry-run "
 		    "execute delete-internal-topic delete-all-internal-topics",
@@ -141,7 +141,7 @@ static const struct verb groups_verbs[] = {
 	 .options = "topic all-topics",
 	 .examples = EXAMPLES(
 		 {"kavka groups describe billing", "show its topics"},
-		 {"kavka groups delete-offsets billing -t orders", "delete the offsets in one"})},
+		 {"kavka groups delete-offsets billing -t orders", "delete one topic's offsets"})},
 	{0},
 };
 

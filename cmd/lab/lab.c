@@ -31,7 +31,7 @@ static const struct opt up_opts[] = {
 	 .help = "Enrol this many students, or those in a CSV file, each with a user, a prefix and "
 		 "quotas; implies --secure."},
 	{"listen", OPT_STRING, AT(listen), .arg = "host", .flags = OPT_OWN,
-	 .summary = "The name by which other machines connect",
+	 .summary = "The host advertised to other machines",
 	 .help = "The name or IPv4 address at which other machines reach the brokers; implies "
 		 "--secure."},
 	{"no-profile", OPT_FLAG, AT(no_profile), .help = "Do not modify the connection profiles."},
@@ -115,13 +115,13 @@ static const struct opt inject_opts[] = {
 	 .summary = "Respond with this error, without executing",
 	 .help = "Respond with this error, by name or number, without executing the request."},
 	{"delay", OPT_INT, AT(delay_ms), .arg = "ms", .min = 0, .max = LAB_DELAY_MS_MAX,
-	 .summary = "Hold back the response, such as for 2s",
-	 .help = "Hold back the response for this time, such as 500ms or 2s."},
+	 .summary = "Delay the response, such as by 2s",
+	 .help = "Delay the response by this time, such as 500ms or 2s."},
 	{"lose-response", OPT_FLAG, AT(lose_response),
 	 .summary = "Execute the request, then close the connection",
 	 .help = "Execute the request, and close the connection instead of responding."},
 	{"count", OPT_INT, AT(count), .arg = "requests", .brief = 'n', .value = "1", .min = 1,
-	 .max = INT32_MAX, .help = "The number of requests that get the fault."},
+	 .max = INT32_MAX, .help = "The number of requests to affect."},
 	OPT_END,
 };
 
@@ -198,14 +198,14 @@ LAB_SUB(heal, "remove all network partitions, delays and request faults", NULL, 
 LAB_SUB(slow, "add network latency to nodes", "node ... time", NODE, quiet_opts, "delay");
 LAB_SUB(damage, "flip a byte in a replica, to watch its repair", "node ... topic[:partition]", NODE,
 	quiet_opts, "corrupt");
-LAB_SUB(inject, "fail, delay or lose the responses to the next requests", "[request [node ...]]",
+LAB_SUB(inject, "inject errors, delays or lost responses into requests", "[request [node ...]]",
 	REQUEST, inject_opts, NULL);
 LAB_SUB(log, "show the log output of nodes", "[node ...]", NODE, log_opts, "logs");
 LAB_SUB(add, "add brokers", NULL, NONE, add_opts, NULL);
 LAB_SUB(down, "stop all nodes and keep their data", NULL, NONE, quiet_opts, NULL);
 LAB_SUB(reset, "stop all nodes and delete the lab", NULL, NONE, quiet_opts, "delete destroy rm");
 LAB_SUB(list, "list all labs", NULL, NONE, list_opts, "ls");
-LAB_SUB(invite, "print the command with which each student joins", "[user ...]", NONE, class_opts,
+LAB_SUB(invite, "print each student's join command", "[user ...]", NONE, class_opts,
 	NULL);
 LAB_SUB(join, "join a teacher's lab as a student", "invitation", NONE, join_opts, NULL);
 LAB_SUB(students, "show the students and their progress", "[user ...]", NONE, class_opts, NULL);

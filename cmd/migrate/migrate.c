@@ -40,18 +40,17 @@ static const struct opt migrate_opts[] = {
 	 .help = "Only the topics that match this regular expression or comma-separated list, with "
 		 "their ACLs and group offsets."},
 	{"exclude-topic", OPT_STRING, AT(exclude_topic), .arg = "pattern",
-	 .complete = COMPLETE_TOPIC, .summary = "Leave out the topics that match",
-	 .help = "Leave out the topics that match this regular expression or comma-separated "
+	 .complete = COMPLETE_TOPIC, .summary = "Exclude the topics that match",
+	 .help = "Exclude the topics that match this regular expression or comma-separated "
 		 "list."},
 	{"exclude", OPT_LIST, AT(exclude), .arg = "parts", .complete = COMPLETE_WORDS,
-	 .words = "acls quotas groups",
-	 .help = "Leave out acls, quotas or groups; comma-separated."},
+	 .words = "acls quotas groups", .help = "Exclude acls, quotas or groups; comma-separated."},
 	{"cluster-wide", OPT_FLAG, AT(cluster_wide),
 	 .help = "Apply default quotas and ACLs even if they affect topics that only the target "
 		 "has."},
 	{"follow", OPT_FLAG, AT(follow), .brief = 'f',
-	 .summary = "Keep up with the source until interrupted",
-	 .help = "Keep up with new records, topics, partitions and group offsets until "
+	 .summary = "Replicate continuously until interrupted",
+	 .help = "Replicate new records, topics, partitions and group offsets until "
 		 "interrupted."},
 	{"verify", OPT_FLAG, AT(verify), .summary = "Compare both clusters",
 	 .help = "Compare the records, group offsets, configs, ACLs and quotas of both clusters, "
@@ -67,15 +66,15 @@ static const struct opt migrate_opts[] = {
 	 .help = "The transactional id on the target; defaults to "
 		 "kavka-migrate.SOURCE-CLUSTER-ID."},
 	{"no-transactions", OPT_FLAG, AT(no_transactions),
-	 .help = "Write no transaction markers, which mislead seeks by timestamp; after a failure, "
-		 "the unfinished target topics must be deleted."},
+	 .help = "Write no transaction markers, which distort timestamp lookups; after a "
+		 "failure, the unfinished target topics must be deleted."},
 	OPT_END,
 };
 
 static const struct example migrate_examples[] = {
-	{"kavka migrate --to other:9092 --dry-run", "what would be migrated"},
-	{"kavka migrate --to other:9092 --follow", "keep up until the switch"},
-	{"kavka migrate --to other:9092", "the rest, and the final group offsets"},
+	{"kavka migrate --to other:9092 --dry-run", "preview the migration"},
+	{"kavka migrate --to other:9092 --follow", "replicate until the cutover"},
+	{"kavka migrate --to other:9092", "final run, after stopping the clients"},
 	{"kavka migrate --to other:9092 --verify", "compare both clusters"},
 	{0},
 };

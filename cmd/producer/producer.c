@@ -83,7 +83,7 @@ static const struct opt producer_opts[] = {
 		 "repeated."},
 	{"key-delimiter", OPT_STRING, AT(key_delimiter), .arg = "text", .brief = 'K',
 	 .flags = OPT_OWN,
-	 .summary = "Split each line into key and value here",
+	 .summary = "The separator between key and value",
 	 .help = "Split each line into key and value at this delimiter (\\t is a tab); short for "
 		 "the properties parse.key and key.separator."},
 	{"header", OPT_LIST, AT(headers), .arg = "name=value", .brief = 'H', .flags = OPT_OWN,
@@ -110,7 +110,7 @@ static const struct opt producer_opts[] = {
 	 .help = "The column names, separated by commas, for CSV without a header row."},
 	{"column-type", OPT_LIST, AT(column_types), .arg = "[name=]type", .flags = OPT_OWN,
 	 .complete = COMPLETE_WORDS, .words = "string number boolean json auto",
-	 .help = "The type of a CSV column, or without a name of all others: string, number, "
+	 .help = "The type of a CSV column (without a name, the default type): string, number, "
 		 "boolean, json or auto; may be repeated."},
 	{"delimiter", OPT_STRING, AT(delimiter), .arg = "character", .flags = OPT_OWN,
 	 .help = "The CSV delimiter, such as ';' or tab; detected by default."},

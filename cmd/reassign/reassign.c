@@ -24,7 +24,7 @@ static const struct opt reassign_opts[] = {
 	OPTS_ZOOKEEPER,
 	OPTS_OUTPUT,
 	{"verify", OPT_FLAG, AT(verify),
-	 .summary = "Check it, and unthrottle once complete",
+	 .summary = "Check progress; unthrottle when done",
 	 .help = "Check whether the reassignment in --reassignment-json-file has completed; if so, "
 		 "remove its throttles."},
 	{"generate", OPT_FLAG, AT(generate),
@@ -34,14 +34,14 @@ static const struct opt reassign_opts[] = {
 	 .summary = "Start the reassignment in the file",
 	 .help = "Start the reassignment in --reassignment-json-file."},
 	{"balance", OPT_FLAG, AT(balance), .flags = OPT_OWN,
-	 .summary = "Even out replicas, leaders and bytes",
-	 .help = "Even out replicas, leaders and bytes over the brokers and racks, and wait until "
-		 "that is done."},
+	 .summary = "Balance replicas, leaders and bytes",
+	 .help = "Balance replicas, leaders and bytes over the brokers and racks, and wait for "
+		 "completion."},
 	{"replication-factor", OPT_INT, AT(factor), .arg = "count", .min = 1, .max = INT16_MAX,
 	 .flags = OPT_OWN,
 	 .summary = "Change the replication factor",
-	 .help = "Add or remove replicas until each partition has this many, and wait until that "
-		 "is done."},
+	 .help = "Add or remove replicas until each partition has this many, and wait for "
+		 "completion."},
 	{"drain", OPT_STRING, AT(drain), .arg = "brokers", .flags = OPT_OWN,
 	 .summary = "Move all replicas off these brokers",
 	 .help = "Move all replicas from these brokers (such as 2 or 2,5) to the remaining ones."},
@@ -106,7 +106,7 @@ static const struct opt reassign_opts[] = {
 };
 
 static const struct example reassign_examples[] = {
-	{"kavka reassign --balance --throttle 50000000", "even out the brokers, at up to 50 MB/s"},
+	{"kavka reassign --balance --throttle 50000000", "balance the brokers, at up to 50 MB/s"},
 	{"kavka reassign --drain 2 --wait", "move all replicas off broker 2"},
 	{"kavka reassign -t orders --replication-factor 3", "change a topic's replication factor"},
 	{"kavka reassign --topic 'web.*' --to 1,3", "move topics to brokers 1 and 3"},

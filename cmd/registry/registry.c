@@ -59,8 +59,8 @@ static const struct opt compatibility_opts[] = {OPTS_WHERE, OPT_GLOBAL, OPT_END}
 static const struct opt delete_opts[] = {
 	OPTS_WHERE,
 	{"permanent", OPT_FLAG, AT(permanent),
-	 .summary = "Permanently delete what was soft-deleted",
-	 .help = "Permanently delete what was already soft-deleted, including its schema ids."},
+	 .summary = "Hard-delete soft-deleted versions",
+	 .help = "Permanently delete soft-deleted versions, including their schema ids."},
 	OPT_END,
 };
 

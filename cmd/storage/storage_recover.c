@@ -47,7 +47,7 @@ static const struct opt recover_opts[] = {
 	 .help = "Only show what would be done."},
 	{"no-fence", OPT_FLAG, AT(no_fence), .flags = OPT_OWN,
 	 .summary = "Do not contact the old controllers",
-	 .help = "Neither check nor fence the old controllers, as for a drill on a copy."},
+	 .help = "Neither check nor fence the old controllers, as when recovering a copy."},
 	{"yes", OPT_FLAG, AT(yes), .brief = 'y', .flags = OPT_OWN,
 	 .help = "Do not ask for confirmation."},
 	{"json", OPT_FLAG, AT(json), .flags = OPT_OWN, .help = "Print the report as JSON."},
@@ -66,7 +66,7 @@ const struct command storage_export_command = {
 const struct command storage_recover_command = {
 	.name = "recover-quorum",
 	.dialect = ARGPARSE,
-	.summary = "form a new quorum after losing most controllers",
+	.summary = "form a new quorum after losing the majority",
 	.opts = recover_opts,
 	.args_size = sizeof(struct recover_args),
 	.run = recover_run,

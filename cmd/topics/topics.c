@@ -96,7 +96,7 @@ static const struct opt topics_opts[] = {
 	 .help = "Show each topic's last write, its size and the groups that read it."},
 	{"idle", OPT_STRING, AT(idle), .arg = "duration", .flags = OPT_OWN, .needs = "list",
 	 .complete = COMPLETE_WORDS, .words = "1d 7d 30d 90d",
-	 .summary = "Only topics without a write for this long",
+	 .summary = "Only topics idle for this long",
 	 .help = "Only the topics that are known to have had no write for this long, such as 30d. "
 		 "On a terminal, implies --activity."},
 	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN, .needs = "create alter delete",
@@ -149,7 +149,7 @@ static const struct verb topics_verbs[] = {
 	 .options = "partitions config replica-assignment if-exists wait dry-run",
 	 .most_used = "partitions config if-exists wait dry-run json",
 	 .examples = EXAMPLES(
-		 {"kavka topics alter orders -p 6 --dry-run", "check growing to 6 partitions"},
+		 {"kavka topics alter orders -p 6 --dry-run", "validate 6 partitions"},
 		 {"kavka topics alter orders --config retention.ms=7d",
 		  "keep records for a week"})},
 	{"analyze", "analyze", "topic", .operands = "topic",

@@ -68,7 +68,7 @@ static const struct opt hanging_opts[] = {
 	 .min = -1, .max = INT32_MAX, .flags = OPT_OWN_BRIEF,
 	 .help = "Search only this partition of the topic; -1 for all."},
 	{"max-transaction-timeout", OPT_INT, AT(timeout_minutes), .arg = "minutes", .value = "15",
-	 .min = 0, .max = INT32_MAX, .summary = "Ignore transactions active since then",
+	 .min = 0, .max = INT32_MAX, .summary = "Ignore recently active transactions",
 	 .help = "Ignore transactions written to within this time; set it to the brokers' "
 		 "transaction.max.timeout.ms."},
 	OPT_END,
@@ -140,7 +140,7 @@ static const struct command *const transactions_subs[] = {
 static const struct example transactions_examples[] = {
 	{"kavka transactions list", "list transactional ids and their states"},
 	{"kavka transactions describe loader", "describe one transactional id"},
-	{"kavka transactions find-hanging orders", "those that block consumers"},
+	{"kavka transactions find-hanging orders", "find hanging transactions"},
 	{0},
 };
 

@@ -32,8 +32,8 @@ static const struct opt web_opts[] = {
 	 .help = "Require the token from your own connections too, as behind a proxy or tunnel."},
 	{"share-records", OPT_LIST, AT(shared_topics), .arg = "topic", .complete = COMPLETE_TOPIC,
 	 .summary = "Show this topic's records without the token",
-	 .help = "Show the keys and values in this topic's Log view to viewers without the token, "
-		 "who otherwise see only offsets. Repeatable."},
+	 .help = "Show the keys and values in this topic's Log view to viewers without the "
+		 "token, who otherwise see only offsets; may be repeated."},
 	{"registry", OPT_STRING, AT(registry), .arg = "URL",
 	 .help = "The schema registry; defaults to the config schema.registry.url, then "
 		 "$" REGISTRY_VARIABLE "."},

@@ -25,7 +25,7 @@ static const struct opt shell_opts[] = {
 	{"stat", OPT_FLAG, offsetof(struct shell_args, ignored), .brief = 's', .flags = OPT_OLD,
 	 .help = "Ignored: nodes have no versions or timestamps."},
 	{"server", OPT_FLAG, offsetof(struct shell_args, ignored), .flags = OPT_OLD,
-	 .help = "Precedes the address for ZooKeeperMain."},
+	 .help = "Ignored; for compatibility with ZooKeeperMain."},
 	OPT_END,
 };
 
@@ -275,7 +275,7 @@ const struct command cmd_zookeeper_shell = {
 	.alias = "zookeeper-shell",
 	.java_class = "ZooKeeperMain",
 	.dialect = JOPT,
-	.summary = "show that controller's metadata as ZooKeeper's nodes",
+	.summary = "show the controller's metadata as znodes",
 	.words = "host:port[/chroot] [ls|get path]",
 	.opts = shell_opts,
 	.args_size = sizeof(struct shell_args),

@@ -22,9 +22,8 @@ static const struct opt plugin_path_opts[] = {
 	 .help = "Ignored, as --plugin-location is."},
 	{"worker-config", OPT_LIST, AT(locations), .arg = "file", .complete = COMPLETE_FILE,
 	 .help = "Ignored, as --plugin-location is."},
-	{"dry-run", OPT_FLAG, AT(is_ignored), .flags = OPT_OLD, .help = "Of sync-manifests."},
-	{"keep-not-found", OPT_FLAG, AT(is_ignored), .flags = OPT_OLD,
-	 .help = "Of sync-manifests."},
+	{"dry-run", OPT_FLAG, AT(is_ignored), .flags = OPT_OLD, .help = "Ignored."},
+	{"keep-not-found", OPT_FLAG, AT(is_ignored), .flags = OPT_OLD, .help = "Ignored."},
 	OPT_END,
 };
 

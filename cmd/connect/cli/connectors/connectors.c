@@ -51,7 +51,7 @@ static const struct opt create_opts[] = {
 };
 
 static const struct opt restart_opts[] = {
-	{"only-failed", OPT_FLAG, AT(only_failed), .summary = "Restart only what has failed",
+	{"only-failed", OPT_FLAG, AT(only_failed), .summary = "Restart only failed instances",
 	 .help = "Restart only the connector or the tasks that have failed."},
 	{"task", OPT_INT, AT(task), .arg = "id", .min = 0, .max = INT32_MAX,
 	 .help = "Restart only this task."},
@@ -88,7 +88,7 @@ static const struct command *const connectors_subs[] = {
 	SUB("status", plain_opts, connectors_status, NAMES("[name ...]"), .also = "describe",
 	    .summary = "show the state of connectors and their tasks"),
 	SUB("show", plain_opts, connectors_show, NAMES("name"), .also = "config",
-	    .summary = "print a connector's config, as create reads it"),
+	    .summary = "print a connector's config as JSON input for create"),
 	SUB("create", create_opts, connectors_create, .words = "[file ...]",
 	    .complete_words = COMPLETE_FILE,
 	    .summary = "create connectors from .properties or .json files"),
@@ -105,7 +105,7 @@ static const struct command *const connectors_subs[] = {
 	SUB("delete", plain_opts, connectors_transition, NAMES("name ..."), .also = "rm",
 	    .summary = "delete connectors, but not their offsets"),
 	SUB("plugins", plugins_opts, connectors_plugins,
-	    .summary = "list the connector classes that the worker has"),
+	    .summary = "list the worker's connector classes"),
 	NULL,
 };
 
