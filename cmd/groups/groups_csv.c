@@ -30,8 +30,9 @@ static int reset_row_parse(struct arena *a, const struct csv_row *row, const cha
 	out->offset = strtoll(cells[at + 2].text.data, &end, 10);
 	if (partition_end == cells[at + 1].text.data || *partition_end || partition < 0 ||
 	    partition > INT32_MAX || end == cells[at + 2].text.data || *end)
-		return err_set(err, E_USAGE, "%s:%u: the partition or offset is not a number", path,
-			       number);
+		return err_set(err, E_USAGE,
+			       "%s:%u: the partition or offset is not a number: '%s', '%s'", path,
+			       number, cells[at + 1].text.data, cells[at + 2].text.data);
 	out->partition = (int32_t)partition;
 	return 0;
 }

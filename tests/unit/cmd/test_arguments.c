@@ -57,7 +57,7 @@ static void test_replica_assignment(void **state)
 	assert_string_equal(assignment_of("1,"), "For input string: \"\"");
 }
 
-static int file_of(const char *text, bool one_group, struct reset_row **rows, size_t *count)
+static int file_of(const char *text, bool one_group, struct reset_file *file)
 {
 	char path[] = "/tmp/kavka-csv-XXXXXX";
 	struct groups_args args = {.from_file = path};
@@ -68,33 +68,32 @@ static int file_of(const char *text, bool one_group, struct reset_row **rows, si
 	assert_int_equal(write(fd, text, strlen(text)), strlen(text));
 	close(fd);
 	err = (struct err){0};
-	rc = reset_file_read(&groups, one_group, rows, count, &err);
+	rc = reset_file_read(&groups, one_group ? STR_LIT("default") : STR_NULL, file, &err);
 	unlink(path);
 	return rc;
 }
 
 static void test_reset_file(void **state)
 {
-	struct reset_row *rows;
-	size_t count;
+	struct reset_file file;
 
 	(void)state;
-	assert_int_equal(file_of("t,0,4\r\n\ng,t,1,5", true, &rows, &count), 0);
-	assert_int_equal(count, 2);
-	assert_true(str_is_null(rows[0].group));
-	assert_int_equal(rows[0].offset, 4);
-	assert_true(str_is(rows[1].group, "g"));
-	assert_int_equal(rows[1].partition, 1);
-	assert_int_equal(file_of("\"a,b\",t,1,5\n", false, &rows, &count), 0);
-	assert_true(str_is(rows[0].group, "a,b"));
-	assert_int_equal(file_of("t,0,4\n", false, &rows, &count), E_USAGE);
-	assert_int_equal(file_of("t,0\n", true, &rows, &count), E_USAGE);
-	assert_int_equal(file_of("a,b,c,d,e\n", true, &rows, &count), E_USAGE);
-	assert_int_equal(file_of("t,0,x\n", true, &rows, &count), E_USAGE);
-	assert_int_equal(file_of("t,-1,3\n", true, &rows, &count), E_USAGE);
-	assert_non_null(strstr(err.text, ":1: the partition or offset is not a number"));
-	assert_int_equal(file_of("", true, &rows, &count), 0);
-	assert_int_equal(count, 0);
+	assert_int_equal(file_of("t,0,4\r\n\ng,t,1,5", true, &file), 0);
+	assert_int_equal(file.count, 2);
+	assert_true(str_is(file.rows[0]->group, "default"));
+	assert_int_equal(file.rows[0]->offset, 4);
+	assert_true(str_is(file.rows[1]->group, "g"));
+	assert_int_equal(file.rows[1]->partition, 1);
+	assert_int_equal(file_of("\"a,b\",t,1,5\n", false, &file), 0);
+	assert_true(str_is(file.rows[0]->group, "a,b"));
+	assert_int_equal(file_of("t,0,4\n", false, &file), E_USAGE);
+	assert_int_equal(file_of("t,0\n", true, &file), E_USAGE);
+	assert_int_equal(file_of("a,b,c,d,e\n", true, &file), E_USAGE);
+	assert_int_equal(file_of("t,0,x\n", true, &file), E_USAGE);
+	assert_int_equal(file_of("t,-1,3\n", true, &file), E_USAGE);
+	assert_non_null(strstr(err.text, ":1: the partition or offset is not a number: '-1', '3'"));
+	assert_int_equal(file_of("", true, &file), 0);
+	assert_int_equal(file.count, 0);
 }
 
 static void test_bootstrap_addresses(void **state)
