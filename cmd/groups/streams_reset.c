@@ -346,6 +346,7 @@ static int offsets_from_file(struct groups *g, struct position *items, size_t co
 			     struct err *err)
 {
 	const struct str application = str_of(g->args->application);
+	struct str group = application;
 	struct reset_file file;
 	struct position *rows;
 	size_t row_count;
@@ -357,7 +358,13 @@ static int offsets_from_file(struct groups *g, struct position *items, size_t co
 			       "format `TOPIC,PARTITION,OFFSET`.");
 	if (rc < 0)
 		return rc;
-	row_count = reset_file_take(&file, application, g->arena, &rows);
+	/* A file of a single group is meant for the application, which may have been renamed. */
+	if (file.count > 0 && str_eq(file.rows[0]->group, file.rows[file.count - 1]->group))
+		group = file.rows[0]->group;
+	if (!str_eq(group, application))
+		print_error("%s: warning: %s has only offsets of group %.*s: using them for %.*s\n",
+			    g->run->name, g->args->from_file, STR(group), STR(application));
+	row_count = reset_file_take(&file, group, g->arena, &rows);
 	if (row_count == 0)
 		return err_set(err, E_INVALID, "%s has no offsets for group %.*s",
 			       g->args->from_file, STR(application));
@@ -371,8 +378,9 @@ static int offsets_from_file(struct groups *g, struct position *items, size_t co
 	}
 	for (size_t i = 0; i < count; i++)
 		if (items[i].offset == OFFSET_NONE)
-			return err_set(err, E_INVALID, "%s has no offset for %.*s-%d",
-				       g->args->from_file, STR(items[i].topic), items[i].partition);
+			return err_set(err, E_INVALID, "%s has no offset for %.*s-%d in group %.*s",
+				       g->args->from_file, STR(items[i].topic), items[i].partition,
+				       STR(group));
 	return 0;
 }
 

@@ -246,7 +246,7 @@ own()
 @test "streams-reset: only the application's lines of a file count" {
 	improvement
 	stopped_application
-	printf '%s\n' "z,$T-in,"{0,1}",9" >other.csv
+	printf '%s\n' {y,z}",$T-in,"{0,1}",9" >other.csv
 	own "$T" --input-topics "$T-in" --from-file other.csv
 	expect 1
 	err_has "has no offsets for group $T"
@@ -254,4 +254,9 @@ own()
 	own "$T" --input-topics "$T-in" --from-file all.csv
 	expect 0
 	[ "$(committed | sort)" = $'0 2\n1 0' ]
+	printf '%s\n' "old,$T-in,0,1" "old,$T-in,1,0" >renamed.csv
+	own "$T" --input-topics "$T-in" --from-file renamed.csv
+	expect 0
+	err_has "only offsets of group old"
+	[ "$(committed | sort)" = $'0 1\n1 0' ]
 }
