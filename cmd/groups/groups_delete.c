@@ -76,7 +76,11 @@ static int delete_prepare(struct groups *g, struct group_view *views, struct err
 		struct str *topics = NULL;
 		size_t topic_count = 0;
 
-		if (errors[i].code == 0 && views[i].error)
+		/* The list that delete_check() reads omits the groups that are denied. */
+		if (views[i].error &&
+		    (errors[i].code == 0 ||
+		     (views[i].error->kafka_error == KERR_GROUP_AUTHORIZATION_FAILED &&
+		      !g->policy.checks_before_deleting)))
 			errors[i] = *views[i].error;
 		if (errors[i].code != 0 || !g->args->all_internal_topics ||
 		    streams_internal_topics(g, &views[i], &topics, &topic_count, &errors[i]) < 0)
@@ -197,8 +201,8 @@ static void delete_print_own(struct groups *g, const struct str *names, const st
 			output_say("%s group %.*s.\n",
 				   g->args->dry_run ? "Would delete" : "Deleted", STR(names[i]));
 		else
-			print_error("%s: group %.*s: %s%s\n", g->run->name, STR(names[i]),
-				    err_message(&errors[i]),
+			print_error("%s: %s%s\n", g->run->name,
+				    groups_failure_text(g->arena, names[i], &errors[i]),
 				    errors[i].kafka_error == KERR_NON_EMPTY_GROUP
 					    ? " (stop its members first: --describe --members)"
 					    : "");

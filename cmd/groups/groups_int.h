@@ -180,6 +180,8 @@ struct problem {
 /* Words the problem for the called name. Either sets `err` and returns its code, or prints the
  * problem and returns 0: the caller then continues as far as it can. */
 int groups_report(const struct groups *g, struct problem problem, struct err *err);
+/* The message of `err`, preceded by the group's name unless it begins with that. */
+const char *groups_failure_text(struct arena *a, struct str group, const struct err *err);
 /* The warning of PROBLEM_OFFSET_CLAMPED. */
 const char *groups_clamp_text(struct arena *a, const struct position *p, int64_t limit,
 			      bool names_partition);

@@ -3,6 +3,7 @@
 #include "cmd/groups/groups_int.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #define MEMBERS_SHOWN_MAX 3
 
@@ -63,4 +64,15 @@ int groups_report(const struct groups *g, struct problem problem, struct err *er
 	case PROBLEM_NOT_EMPTY: return kafka_error_set(err, KERR_NON_EMPTY_GROUP, STR_NULL);
 	}
 	assert(!"unknown kind of problem");
+}
+
+const char *groups_failure_text(struct arena *a, struct str group, const struct err *err)
+{
+	const char *name = arena_printf(a, "group %.*s", STR(group));
+	const char *text = err_message(err);
+	size_t len = strlen(name);
+
+	if (strncmp(text, name, len) == 0 && (text[len] == ':' || text[len] == ' '))
+		return text;
+	return arena_printf(a, "%s: %s", name, text);
 }

@@ -468,13 +468,9 @@ struct reset_plan {
 /* Reports a group's failure and returns 0, or returns the error if it ends the plan. */
 static int reset_skip(struct groups *g, struct reset_plan *plan, struct str group, struct err *err)
 {
-	const char *subject = arena_printf(g->arena, "group %.*s ", STR(group));
-
 	if (!plan->skips_failures || err->code == E_INTERRUPTED)
 		return err->code;
-	if (strncmp(err_message(err), subject, strlen(subject)) != 0)
-		err_add(err, err->code, "group %.*s", STR(group));
-	print_error("%s: %s\n", g->run->name, err_message(err));
+	print_error("%s: %s\n", g->run->name, groups_failure_text(g->arena, group, err));
 	if (plan->failure_code == EXIT_OK)
 		plan->failure_code = help_exit_code(g->run, err);
 	*err = (struct err){0};
@@ -710,8 +706,8 @@ static int reset_commit(struct groups *g, struct reset_plan *plan, struct err *e
 			*err = *why;
 			rc = why->code;
 		} else {
-			print_error("%s: group %.*s: %s\n", g->run->name, STR(group.view->id),
-				    err_message(why));
+			print_error("%s: %s\n", g->run->name,
+				    groups_failure_text(g->arena, group.view->id, why));
 		}
 	}
 	return rc;

@@ -21,6 +21,7 @@ setup()
 
 teardown()
 {
+	[ ! -d "$BATS_TEST_TMPDIR/broker" ] || "$support_dir/broker" stop "$BATS_TEST_TMPDIR/broker"
 	[ -n "$MEMBER" ] && { kill "$MEMBER" && kill -CONT "$MEMBER"; } 2>/dev/null || return 0
 	# kcat can hang while it leaves its group, and would outlive the broker.
 	wait_for 30 eval '! kill -0 "$MEMBER"' || kill -KILL "$MEMBER" || true
@@ -577,5 +578,23 @@ own()
 		own $words "$T" --delete-all-internal-topics
 		expect 0
 		err_has "not a streams group: use kavka streams-reset"
+	done
+}
+
+@test "groups: a denied group is named once, and a dry run does not call it missing" {
+	improvement
+	is_denied() { ! "$KAVKA_BIN" groups describe -b "$BROKER" "$T"; }
+	BROKER=$("$support_dir/broker" start "$BATS_TEST_TMPDIR/broker" \
+		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
+		allow.everyone.if.no.acl.found=true)
+	"$KAVKA_BIN" topics create -b "$BROKER" "$T" --wait
+	"$KAVKA_BIN" groups reset -b "$BROKER" "$T" --topic "$T" --to-earliest --execute
+	"$KAVKA_BIN" acls -b "$BROKER" --add --group "$T" --resource-pattern-type prefixed \
+		--allow-principal User:other --operation Read
+	wait_for 60 is_denied
+	for words in "delete --dry-run" delete "reset --topic $T --to-earliest --dry-run"; do
+		own $words "$T"-{a,b}
+		expect 4
+		err_has "kavka groups: group $T-a: Not authorized"
 	done
 }
