@@ -292,7 +292,7 @@ asks()
 	run --separate-stderr "$KAVKA_BIN" groups -b "$BROKER" --reset-offsets --group "$T-a" --group "$T-b" \
 		--topic "$T" --to-latest --execute
 	kill $!
-	[ "$status" -eq 1 ]
+	[ "$status" -eq 7 ]
 	err_has "group $T-a is in use"
 	out_has "$T-b"
 }
