@@ -49,6 +49,7 @@ struct jdbc_sink {
 	struct arena arena;
 	struct jdbc_options options;
 	struct map unrouted_topics; /* that have been warned about; the nodes are in `arena` */
+	bool has_warned_of_date_zone;
 
 	/* Consecutive transient failures, and the backoff that the last one requested. */
 	int64_t connect_failure_count, write_failure_count;
@@ -170,6 +171,15 @@ static int prepared_get(struct jdbc_sink *s, const struct jdbc_change *change,
 		rc = jdbc_table_match(&s->pg, &s->options, change, columns, count, arena, err);
 	if (rc <= 0)
 		return rc;
+	for (size_t i = 0; i < count && !s->has_warned_of_date_zone; i++) {
+		if (columns[i].is_array || !jdbc_type_loses_day(columns[i].type, &s->options))
+			continue;
+		s->has_warned_of_date_zone = true;
+		task_warn(s->context->task,
+			  "table %s: dates are stored one day early, because db.timezone is west "
+			  "of UTC: set date.timezone=UTC to keep them",
+			  change->table);
+	}
 	p = arena_zalloc(arena, sizeof(*p));
 	p->name = arena_printf(arena, "kavka_%zu", s->prepare_count);
 	p->put_number = s->put_number;
@@ -249,13 +259,11 @@ static int write_prepare(struct jdbc_sink *s, struct write *w, struct err *err)
 	rc = jdbc_statement_bind(&w->prepared->statement, &change, &s->options, &s->batch_arena,
 				 &w->params, &has_early_date, err);
 	if (has_early_date && s->options.calendar == JDBC_CALENDAR_UNSET) {
-		task_warn(
-			s->context->task,
-			"table %s: a date before 1582-10-15 is written as Gregorian, which shifts "
-			"it "
-			"if the source is Julian: set date.calendar.system to LEGACY for the JDBC "
-			"source's default, or to PROLEPTIC_GREGORIAN",
-			w->table);
+		task_warn(s->context->task,
+			  "table %s: a date before 1582-10-15 is written as Gregorian, which "
+			  "shifts it if the source is Julian: set date.calendar.system to LEGACY "
+			  "for the JDBC source's default, or to PROLEPTIC_GREGORIAN",
+			  w->table);
 		s->options.calendar = JDBC_CALENDAR_PROLEPTIC;
 	}
 	return rc;

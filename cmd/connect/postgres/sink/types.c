@@ -406,6 +406,12 @@ void jdbc_type_localize(const struct jdbc_type *type, const struct jdbc_options 
 		out_printf(sql, "::timestamp AT TIME ZONE %s", zone);
 }
 
+bool jdbc_type_loses_day(const struct jdbc_type *type, const struct jdbc_options *options)
+{
+	return type->form == FORM_DATE && !type_is_debeziums(type) && options->date_zone &&
+	       options->early_offset_seconds < 0;
+}
+
 /* The difference between the calendars depends on the local date, hence `offset_seconds`. */
 static bool value_rebase(const struct jdbc_type *type, bool is_legacy, int32_t offset_seconds,
 			 struct data_value *value, struct arena *arena)

@@ -61,6 +61,9 @@ void jdbc_type_localize(const struct jdbc_type *type, const struct jdbc_options 
 			enum jdbc_target target, bool has_zone, struct str operand,
 			struct out *sql);
 
+/* Whether jdbc_type_localize() moves a date of this type to the previous day. */
+bool jdbc_type_loses_day(const struct jdbc_type *type, const struct jdbc_options *options);
+
 /* Returns whether the value has a Connect Date or Timestamp before 1582-10-15. With the legacy
  * calendar, replaces each by the number whose Gregorian date reads as its Julian one. Debezium's
  * types are always Gregorian. `has_zone` is as above. An array is copied to `arena`. */
