@@ -754,16 +754,21 @@ static int fingerprint_search(struct schemas *r, struct str fingerprint, const c
 }
 
 int schemas_by_fingerprint(struct schemas *r, struct str fingerprint, int32_t id,
-			   const char *subject, const struct schema **out, struct err *err)
+			   const char *subject, bool requires_subject, const struct schema **out,
+			   struct err *err)
 {
 	const struct schema *candidate;
 	struct err why = {0};
-	int rc = id > 0 ? schemas_by_id(r, id, subject, &candidate, &why) : E_NOT_FOUND;
+	int rc;
 
 	*out = NULL;
-	if (rc == 0)
-		rc = fingerprint_match(r, fingerprint, candidate, out, &why);
-	if (!*out && (rc == 0 || answer_lasts(rc)))
-		rc = fingerprint_search(r, fingerprint, subject, out, &why);
+	rc = fingerprint_search(r, fingerprint, subject, out, &why);
+	if (rc == 0 && !*out && requires_subject)
+		return 0;
+	if (id > 0 && (rc == 0 || answer_lasts(rc))) {
+		rc = schemas_by_id(r, id, subject, &candidate, &why);
+		if (rc == 0)
+			rc = fingerprint_match(r, fingerprint, candidate, out, &why);
+	}
 	return rc == 0 || answer_lasts(rc) ? 0 : err_set(err, rc, "%s", why.text);
 }

@@ -100,10 +100,11 @@ MUST_USE int schemas_json(struct schemas *r, const struct schema *schema,
 MUST_USE int schemas_fingerprint(struct schemas *r, const struct schema *schema, struct str *out,
 				 struct err *err);
 /* The schema of `id` (0: none) if it has this fingerprint, else the subject's newest version that
- * has. *out is NULL if there is none, or if the registry denies access. */
+ * has. *out is NULL if there is none, or if the registry denies access. With `requires_subject`,
+ * it is also NULL if the subject exists and has only other schemas. */
 MUST_USE int schemas_by_fingerprint(struct schemas *r, struct str fingerprint, int32_t id,
-				    const char *subject, const struct schema **out,
-				    struct err *err);
+				    const char *subject, bool requires_subject,
+				    const struct schema **out, struct err *err);
 /* A subject that has the schema, for display; NULL if the registry reports none. */
 const char *schemas_subject_of(struct schemas *r, const struct schema *schema);
 

@@ -687,7 +687,8 @@ static int part_schema_for(struct serde *s, struct part *p, struct str topic, st
 	return rc;
 }
 
-/* *out is NULL if the origin identifies no schema of this registry and of the part's format. */
+/* *out is NULL if the origin identifies no schema of this registry and of the part's format. A
+ * topic that has a subject gets only that subject's schemas, which its consumers expect. */
 static int part_schema_from(struct serde *s, struct part *p, struct str topic,
 			    const struct serde_origin *origin, const struct schema **out,
 			    struct err *err)
@@ -710,8 +711,8 @@ static int part_schema_from(struct serde *s, struct part *p, struct str topic,
 		return 0;
 	}
 	rc = schemas_by_fingerprint(s->schemas, origin->fingerprint, origin->schema_id,
-				    arena_printf(&s->arena, "%.*s-%s", STR(topic), p->word), out,
-				    err);
+				    arena_printf(&s->arena, "%.*s-%s", STR(topic), p->word),
+				    p->strategy == BY_TOPIC, out, err);
 	if (rc < 0)
 		return rc;
 	if (*out && part_check_kind(p, *out, NULL) < 0)
@@ -837,7 +838,7 @@ static int framed_encode_from(struct serde *s, struct part *p, struct str topic,
 		if (rc < 0)
 			return rc;
 		if (origin->fingerprint.len > 0)
-			reason = "was read with a schema that was not found in the registry";
+			reason = "was read with a schema that the topic's subject lacks";
 	}
 	if (!p->has_reported_origin)
 		say_warn("a %s %s: it is written with the subject's latest schema, id %d "

@@ -159,8 +159,8 @@ static inline bool serde_origin_is_set(const struct serde_origin *origin)
 	return origin->schema_id > 0 || origin->fingerprint.len > 0;
 }
 
-/* serde_encode() with the schema of `origin`, unless the arguments select one. If the registry has
- * no schema with that fingerprint, or the text does not fit it, the subject's latest is used, and a
+/* serde_encode() with the schema of `origin`, unless the arguments select one. If the topic's
+ * subject lacks that schema, or the text does not fit it, the subject's latest is used, and a
  * warning is logged once. */
 MUST_USE int serde_encode_from(struct serde *s, enum serde_part part, struct str topic,
 			       const struct serde_origin *origin, struct str text,

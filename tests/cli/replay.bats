@@ -120,6 +120,21 @@ last_id() { last 1 --json --value-format auto | jq .valueSchemaId; }
 	done
 }
 
+@test "replay: another topic gets the line's schema only if it has no schemas of its own" {
+	two_events
+	T=$T-other
+	"$KAVKA_BIN" topics create -b "$BROKER" "$T" --partitions 1 --wait
+	run -0 produce --input json --value-format avro <created.json
+	out ""
+	[ "$(last_id)" = "$created" ]
+	produce --value-schema cancelled.avsc --value '{"id":1}'
+	run -0 produce --input json --value-format avro <created.json
+	out_has "the topic's subject lacks"
+	[ "$(last_id)" = "$cancelled" ]
+	produce --input json --value-format avro --subject-strategy RecordName <created.json
+	[ "$(last_id)" = "$created" ]
+}
+
 @test "replay: an explicit schema wins" {
 	local option
 
