@@ -328,6 +328,23 @@ static int delete_path(struct session *s, const char **path, struct err *err)
 	return 0;
 }
 
+/* `answer` is the deleted version, or for a subject an array of them. */
+static void delete_print_json(const char *subject, const json_t *answer)
+{
+	struct json_out j = {0};
+
+	json_out_open(&j, NULL, '{');
+	json_out_text(&j, "subject", subject);
+	json_out_open(&j, "versions", '[');
+	if (json_is_integer(answer))
+		json_out_int(&j, NULL, json_integer_value(answer));
+	for (size_t i = 0; i < json_array_size(answer); i++)
+		json_out_int(&j, NULL, json_integer_value(json_array_get(answer, i)));
+	json_out_close(&j, ']');
+	json_out_close(&j, '}');
+	print_byte('\n');
+}
+
 int registry_delete(struct run *run, void *args)
 {
 	struct err err = {0};
@@ -340,7 +357,9 @@ int registry_delete(struct run *run, void *args)
 		rc = delete_path(&s, &path, &err);
 	if (rc == 0)
 		rc = session_ask(&s, "DELETE", path, NULL, &answer, &err);
-	if (rc == 0)
+	if (rc == 0 && s.format == OUTPUT_JSON)
+		delete_print_json(run->words[0], answer);
+	else if (rc == 0)
 		output_say("Deleted %s%s%s.\n", run->words[0],
 			   run->word_count > 1 ? " version " : "",
 			   run->word_count > 1 ? run->words[1] : "");

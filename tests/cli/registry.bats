@@ -115,7 +115,7 @@ consume()
 
 @test "registry: delete" {
 	[ "$(registry register "$T" user.avsc --json | jq .version)" = 1 ]
-	registry delete "$T"
+	[ "$(registry delete "$T" --json | jq -c '[.subject,.versions]')" = "[\"$T\",[1]]" ]
 	[ "$(registry versions "$T" --deleted --json | jq -c '[.version,.deleted]')" = '[1,true]' ]
 	lacks_line "$T" registry list
 }
@@ -128,7 +128,7 @@ consume()
 		registry register "$subject" user.avsc
 		registry register "$subject" int.avsc
 	done
-	registry delete "$T" latest
+	[ "$(registry delete "$T" latest --json | jq -c .versions)" = '[2]' ]
 	run -5 registry delete "$T-flaky" latest
 	[ "$(registry versions "$T" "$T-flaky" --json | jq -sc 'map(.version)')" = "[1,1]" ]
 }
