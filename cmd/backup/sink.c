@@ -231,8 +231,11 @@ static struct last_record sink_last(void *ctx, const struct transfer_part *part)
 	if (p->last_offset >= 0)
 		return (struct last_record){p->last_offset, p->next_offset, p->last};
 	/* The last batch of an open segment may not be in its file yet. */
-	if (p->fd >= 0 || p->record_count == 0)
+	if (p->fd >= 0)
 		return last;
+	if (p->record_count == 0)
+		return (struct last_record){.offset = LAST_RECORD_NONE,
+					    .next_offset = p->next_offset};
 	last = (struct last_record){.offset = -1, .next_offset = p->next_offset};
 	if (p->next_offset <= part->first_offset)
 		return last;

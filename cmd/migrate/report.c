@@ -308,6 +308,7 @@ bool report_losses(struct migrate *m)
 {
 	struct transfer_topic *const *topics;
 	size_t count = transfer_topics(m->transfer, &topics);
+	struct name_list lost = {0};
 	int64_t lost_count = 0;
 	bool is_too_late = false;
 
@@ -315,6 +316,8 @@ bool report_losses(struct migrate *m)
 		struct transfer_losses losses = transfer_losses(topics[i]);
 
 		lost_count += losses.deleted_count;
+		if (losses.deleted_count > 0)
+			names_add(m, &lost, topics[i]->name);
 		is_too_late |= losses.is_too_late;
 		if (losses.is_too_late || (losses.late_ms > 0 && !output_is_quiet()))
 			print_error(
@@ -324,9 +327,9 @@ bool report_losses(struct migrate *m)
 				m->run->name, STR(topics[i]->name),
 				count_text(m, (losses.late_ms + 999) / 1000, "second"));
 	}
-	if (lost_count > 0)
-		print_error("%s: the source deleted %s before they were migrated\n", m->run->name,
-			    count_text(m, lost_count, "offset"));
+	names_print(m, &lost, true,
+		    arena_printf(&m->run->arena, "the source deleted %s before they were migrated",
+				 count_text(m, lost_count, "offset")));
 	return !is_too_late && lost_count == 0;
 }
 

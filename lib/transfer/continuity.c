@@ -77,7 +77,7 @@ int continuity_probe(struct client *client, struct record_probe *probes, size_t 
 	int rc = 0;
 
 	for (struct record_probe *p = probes; p < probes + count; p++)
-		if (p->offset >= 0 && MAX(p->offset, p->log_start_offset) < p->end_offset)
+		if (p->offset != -1 && MAX(p->offset, p->log_start_offset) < p->end_offset)
 			peek.targets[peek.count++] = (struct peek_target){
 				.topic = p->topic,
 				.partition = p->partition,
@@ -110,7 +110,7 @@ enum continuity continuity_judge(const struct record_probe *probe, struct last_r
 	if (probe->is_displaced ||
 	    (probe->is_found && (probe->digest.crc != last.digest.crc || has_other_time)))
 		return CONTINUITY_DIVERGED;
-	if (probe->is_found || probe->end_offset == 0 ||
+	if (probe->is_found || last.offset == LAST_RECORD_NONE || probe->end_offset == 0 ||
 	    probe->end_offset < probe->log_start_offset)
 		return CONTINUITY_INTACT;
 	/* An idle topic that retention has emptied would be reported by every run. */

@@ -28,9 +28,12 @@ struct truncation_check {
 MUST_USE int continuity_find_truncated(struct client *source, struct truncation_check *checks,
 				       size_t count, struct err *err);
 
-/* The last record that was copied from a partition. Zeroed: none was. */
+/* The log had no committed record below the progress, so any record there is a divergence. */
+#define LAST_RECORD_NONE (-2)
+
+/* The last record that was copied from a partition. Zeroed: there is nothing to check. */
 struct last_record {
-	int64_t offset;      /* -1: its copy cannot be read */
+	int64_t offset;      /* or LAST_RECORD_NONE; -1: its copy cannot be read */
 	int64_t next_offset; /* the progress, which may be past markers and aborted records */
 	struct record_digest digest;
 };

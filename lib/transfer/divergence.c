@@ -51,6 +51,9 @@ static int divergence_read_target(struct transfer *t, struct last_record *last, 
 		if (state->chunk.end.source > 0)
 			last[i] = (struct last_record){.offset = -1,
 						       .next_offset = state->next_offset};
+		else
+			last[i] = (struct last_record){.offset = LAST_RECORD_NONE,
+						       .next_offset = t->parts[i]->pub.next_offset};
 		if (!probes[i].is_found)
 			continue;
 		last[i].offset = state->chunk.end.source - 1;

@@ -638,7 +638,7 @@ state_reaches()
 	wait_for 60 has_at_least to 3
 	kill -KILL "${pids[-1]}"
 	run -7 migrate
-	[[ "$output" == *"the source deleted 2 offsets"* ]]
+	[[ "$output" == *"the source deleted 2 offsets before they were migrated: $T"* ]]
 	migrate
 }
 

@@ -235,7 +235,7 @@ delete()
 
 	unset KAFKA_CLUSTER_ID
 	BROKER=$("$broker" start a)
-	for kind in intact marker time value; do
+	for kind in intact marker purged time value; do
 		create a "$T-$kind"
 	done
 	a copy "$T-time" "$T.single" --to "$OTHER"
@@ -243,6 +243,7 @@ delete()
 	cp -a a/data snapshot
 	"$broker" restart a
 	add a "$T-marker" 4 5
+	empty a "$T-purged"
 	add a "$T-time" 4 4
 	printf '%0100000d\n' 4 | a producer "$T-value" --timestamp "$time_ms"
 	a backup backup
@@ -261,12 +262,12 @@ delete()
 	add a "$T-value" 6 7 --timestamp "$time_ms"
 	for option in --dry-run ""; do
 		run -0 --separate-stderr a backup backup --json $option
-		[ "$(jq -r 'select(.topic).status' <<<"$output" | xargs)" = "continued truncated truncated truncated" ] ||
+		[ "$(jq -r 'select(.topic).status' <<<"$output" | xargs)" = "continued truncated truncated truncated truncated" ] ||
 			{ show; false; }
 	done
 	[ "$("$KAVKA_BIN" cat backup -t "$T-value" | xargs)" = "1 2 3 6 7" ]
 	run -7 --separate-stderr migrate --json
-	[ "$(outcomes)" = "ok failed failed failed" ] || { show; false; }
+	[ "$(outcomes)" = "ok failed failed failed failed" ] || { show; false; }
 	err_has "$T-value-0: the records up to offset 3 are not those that were copied"
 	run -0 a copy "$T-(intact|marker|time)" '%t.whole' --to "$OTHER"
 	out_has "$T-time-0 was rolled back"
