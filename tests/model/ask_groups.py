@@ -1,13 +1,12 @@
 """Questions about the offsets and the lag of a group."""
 
 import contextlib
-import datetime
 import http.client
 import json
 
 from harness import WAIT_S, wait_for
 from model import Outcome, Position
-from question import PATIENT, expect, expect_printed
+from question import PATIENT, expect, expect_printed, iso_time
 
 # In their first sample, top and web report as unknown what a broker does not answer in this time.
 SAMPLE_TIMEOUT_MS = 3000
@@ -96,9 +95,7 @@ def reset(q):
     rng, topic, time = q.rng, q.topic, q.time()
     before = {p.index: rng.randint(p.start, p.end) for p in topic.partitions}
     offset, shift = rng.randint(0, 30), rng.randint(-10, 10)
-    date = datetime.datetime(1970, 1, 1) + datetime.timedelta(milliseconds=time)
-    by_time = (f"--to-datetime={date.isoformat(timespec='milliseconds')}Z",
-               lambda p: p.resolve(Position("@", time), False))
+    by_time = (f"--to-datetime={iso_time(time)}", lambda p: p.resolve(Position("@", time), False))
     option, target = rng.choice([by_time] * 3 + [
         ("--to-earliest", lambda p: p.start),
         ("--to-latest", lambda p: p.end),

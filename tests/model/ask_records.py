@@ -97,10 +97,7 @@ def job_statuses(q):
 
 
 def copy(q):
-    start, until, bounds = q.range()
-    # It would wait for an end that a partition has not reached.
-    while any(p.resolve(until, True) > p.last_stable_offset for p in q.topic.partitions):
-        start, until, bounds = q.range()
+    start, until, bounds = q.reached_range()
     selection = random_filter(q.rng, q.topic.encoding)
     decoding = q.topic.encoding.options if "--jq" in selection.options else []
     records = selection.select(q.topic.read(start, until, read_committed=True))

@@ -5,10 +5,10 @@ import random
 from dataclasses import dataclass, field
 
 from confluent_kafka import Producer
-from confluent_kafka.admin import NewPartitions, NewTopic
+from confluent_kafka.admin import NewPartitions
 from harness import WAIT_S, Failed, wait_for
 from model import Group, Outcome, Partition, Topic
-from system import BROKERS, HOUR_MS, eventually, results
+from system import HOUR_MS, eventually, results
 from values import HEADERS, KEYS, random_order
 
 # Records carry event times of 2020, so every transaction marker is newer than every record.
@@ -33,10 +33,16 @@ class History:
         self.prefix = f"seed{seed}-"
         self.groups = [Group(self.prefix + name) for name in ("billing", "audit")]
         self.builders, self.members = [], []
+        self.snapshot = None
+        self.transcript = []
 
     @property
     def topics(self):
         return [builder.topic for builder in self.builders]
+
+    @property
+    def partitions(self):
+        return {(topic.name, p.index): p for topic in self.topics for p in topic.partitions}
 
     def build(self):
         rng = self.rng
@@ -46,6 +52,51 @@ class History:
             self.builders[-1].build()
         if rng.random() < 0.4:
             self.join(rng.choice(self.groups), rng.choice(self.topics))
+
+    # ---- Between changes, on a cluster that no other seed uses -----------------------------------
+
+    def step(self, function):
+        """Runs a method of the history or of one of its builders."""
+        owner = function.__self__
+        self.transcript.append(f"# {function.__name__} {'' if owner is self else owner.topic.name}")
+        function()
+
+    def advance(self, count, **weights):
+        """Takes random steps of TopicBuilder, given by name, and leaves no transaction open."""
+        for name in self.rng.choices(list(weights), list(weights.values()), k=count):
+            self.step(getattr(self.rng.choice(self.builders), name))
+        for builder in self.builders:
+            builder.end_transactions()
+
+    def add_topic(self):
+        name = f"{self.prefix}orders{len(self.builders) + 1}"
+        topic = Topic(name, self.rng.choice(self.encodings), is_compacted=False)
+        builder = TopicBuilder(self.system, self.rng, topic, self.groups)
+        builder.replication_factor = len(self.system.brokers)
+        builder.create()
+        builder.produce()
+        self.builders.append(builder)
+
+    def restart(self, copy=None):
+        for builder in self.builders:
+            builder.close_writers()
+        self.system.restart(copy)
+        for topic in self.topics:
+            self.system.await_topic(topic.name, len(topic.partitions))
+
+    def take_snapshot(self):
+        self.restart(copy=("data", "snapshot"))
+        self.snapshot = {b: [p.copy() for p in b.topic.partitions] for b in self.builders}
+
+    def roll_back(self):
+        """Puts all disks back from the snapshot."""
+        self.builders = list(self.snapshot)
+        for builder, partitions in self.snapshot.items():
+            builder.topic.partitions = [p.copy() for p in partitions]
+            builder.topic.is_rewritten = True
+        self.restart(copy=("snapshot", "data"))
+
+    # ---- Members and reports ---------------------------------------------------------------------
 
     def join(self, group, topic):
         """Adds a member that never commits."""
@@ -61,9 +112,14 @@ class History:
         member.pause(wait_for(f"the assignment of {group.name}", is_assigned))
         group.subscription = [topic]
 
+    def close_members(self):
+        while self.members:
+            self.members.pop().close()
+        for group in self.groups:
+            group.subscription = []
+
     def close(self):
-        for member in self.members:
-            member.close()
+        self.close_members()
         for builder in self.builders:
             builder.close_writers()
         self.system.remove(self.prefix)
@@ -87,7 +143,7 @@ class History:
 class TopicBuilder:
     def __init__(self, system, rng, topic, groups):
         self.system, self.rng, self.topic, self.groups = system, rng, topic, groups
-        self.replication_factor = rng.choice([1, 1, 1, 3])
+        self.replication_factor = rng.choice([1, 1, 1, len(system.brokers)])
         self.disorder = rng.choice([0, 0.1, 0.4])
         self.rolls_by_time = not topic.is_compacted and rng.random() < 0.3
         self.clock_s = 0
@@ -118,7 +174,7 @@ class TopicBuilder:
 
     def new_partition(self):
         """Adds it to the model, and returns its replicas."""
-        replicas = self.rng.sample(BROKERS, self.replication_factor)
+        replicas = self.rng.sample(self.system.brokers, self.replication_factor)
         self.topic.partitions.append(Partition(len(self.topic.partitions), leader=replicas[0]))
         return replicas
 
@@ -128,10 +184,8 @@ class TopicBuilder:
                    "segment.bytes": str(SEGMENT_BYTES)}
         if self.rolls_by_time:
             configs["segment.ms"] = "5000"  # of the records' timestamps
-        topic = NewTopic(self.topic.name, len(assignment), replica_assignment=assignment,
-                         config=configs)
-        results(self.system.admin.create_topics([topic]))
-        self.system.await_topic(self.topic.name, len(assignment))
+        self.system.create_topic(self.topic.name, len(assignment), replica_assignment=assignment,
+                                 config=configs)
 
     def add_partition(self):
         name, count = self.topic.name, len(self.topic.partitions) + 1
@@ -153,6 +207,7 @@ class TopicBuilder:
         for group in self.groups:
             group.commits = {k: v for k, v in group.commits.items() if k[0] is not self.topic}
         self.topic.partitions.clear()
+        self.topic.is_rewritten = True
         self.create()
 
     # ---- Records ---------------------------------------------------------------------------------
@@ -261,6 +316,17 @@ class TopicBuilder:
                  interval_s=0.3)
 
     # ---- Groups ----------------------------------------------------------------------------------
+
+    def consume(self):
+        """Groups commit as consumers do, with the leader epoch of the last record read."""
+        name = self.topic.name
+        messages = self.system.read(name, range(len(self.topic.partitions)), False)
+        for group in self.groups:
+            if messages and self.rng.random() < 0.7:
+                last = {m.partition(): m for m in self.rng.choices(messages, k=4)}
+                group.commits |= {(self.topic, i): m.offset() + 1 for i, m in last.items()}
+                self.system.commit(group.name, name, {i: m.offset() + 1 for i, m in last.items()},
+                                   {i: m.leader_epoch() for i, m in last.items()})
 
     def commit_offsets(self):
         rng, partitions = self.rng, self.topic.partitions

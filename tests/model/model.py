@@ -1,7 +1,7 @@
 """The state of topics and groups, and the definitions of range, order and lag. It does no I/O."""
 
 import enum
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from values import Encoding
@@ -15,7 +15,7 @@ class Outcome(enum.Enum):
     OPEN = enum.auto()
 
 
-@dataclass
+@dataclass(eq=False)
 class Record:
     partition: int
     offset: int
@@ -49,6 +49,11 @@ class Partition:
     end: int = 0
     records: list = field(default_factory=list)
     markers: list = field(default_factory=list)  # their offsets
+    deleted: list = field(default_factory=list)  # the committed records below `start`
+
+    def copy(self):
+        return replace(self, records=[*self.records], markers=[*self.markers],
+                       deleted=[*self.deleted])
 
     def append(self, **fields):
         self.records.append(Record(self.index, self.end, **fields))
@@ -60,6 +65,7 @@ class Partition:
         self.end += 1
 
     def delete_before(self, offset):
+        self.deleted += [r for r in self.visible(True) if r.offset < offset]
         self.start = offset
         self.records = [r for r in self.records if r.offset >= offset]
         self.markers = [marker for marker in self.markers if marker >= offset]
@@ -123,6 +129,7 @@ class Topic:
     encoding: Encoding
     is_compacted: bool
     partitions: list = field(default_factory=list)
+    is_rewritten: bool = False  # re-created or rolled back, so offsets were used twice
 
     @property
     def has_open_transaction(self):

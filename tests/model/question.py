@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import datetime
 import json
 import random
 import shlex
@@ -16,6 +17,11 @@ PATIENT = ("--timeout", WAIT_S * 1000)
 EXIT_PARTIAL = 7
 
 
+def iso_time(time_ms):
+    date = datetime.datetime(1970, 1, 1) + datetime.timedelta(milliseconds=time_ms)
+    return date.isoformat(timespec="milliseconds") + "Z"
+
+
 class Inexact(Exception):
     """The command has warned that its answer may be wrong, so there is nothing to compare."""
 
@@ -28,7 +34,7 @@ class Question:
         self.name = history.prefix + name  # also for a topic, group or directory that it creates
         self.rng = random.Random(self.name)
         self.topic = self.rng.choice(history.topics)
-        self.group = self.rng.choice(self.groups)
+        self.group = self.rng.choice(self.groups or history.groups)
         self.transcript = []
 
     # ---- Arguments -------------------------------------------------------------------------------
@@ -52,6 +58,13 @@ class Question:
         start, until = self.rng.choice([(start, until), (BEGINNING, until), (start, END)])
         return start, until, [f"--offset={start}"] + [f"--until={until}"] * (until != END)
 
+    def reached_range(self):
+        """For copy, which would wait for an end that a partition has not reached."""
+        while True:
+            start, until, bounds = self.range()
+            if all(p.resolve(until, True) <= p.last_stable_offset for p in self.topic.partitions):
+                return start, until, bounds
+
     def isolation(self, default=False):
         """Returns whether to read only committed records, and the options for that."""
         return self.rng.choice([(default, []), (True, ["--isolation-level=read_committed"]),
@@ -59,9 +72,9 @@ class Question:
 
     # ---- Commands --------------------------------------------------------------------------------
 
-    def run(self, *words, statuses=(0,)):
+    def run(self, *words, statuses=(0,), **options):
         self.transcript.append("$ kavka " + shlex.join(map(str, words)))
-        done = self.system.kavka(*words, status=None, seconds=2 * WAIT_S)
+        done = self.system.kavka(*words, status=None, seconds=2 * WAIT_S, **options)
         self.transcript += done.stderr.splitlines()
         if done.returncode not in statuses:
             raise Failed(f"exit status {done.returncode}, expected one of {statuses}")

@@ -1,11 +1,13 @@
-"""The system under test: three brokers and a registry, which librdkafka sets up and inspects."""
+"""The system under test: brokers and their services, which librdkafka sets up and inspects."""
 
 import contextlib
 import logging
 import os
+import shutil
 
 from confluent_kafka import (
     OFFSET_BEGINNING,
+    OFFSET_STORED,
     Consumer,
     ConsumerGroupTopicPartitions,
     IsolationLevel,
@@ -14,10 +16,9 @@ from confluent_kafka import (
     Producer,
     TopicPartition,
 )
-from confluent_kafka.admin import AdminClient, OffsetSpec
-from harness import HOST, KAVKA, WAIT_S, Cluster, Failed, Server, execute, request, wait_for
+from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
+from harness import HOST, KAVKA, WAIT_S, Cluster, Failed, Server, Worker, execute, request, wait_for
 
-BROKERS = [1, 2, 3]
 HOUR_MS = 3600 * 1000
 FOREVER_MS = 100 * 365 * 24 * HOUR_MS
 BROKER_CONFIGS = {
@@ -61,30 +62,64 @@ def text(data):
 
 
 @contextlib.contextmanager
-def running(directory, kind):
-    with Cluster(directory, BROKER_CONFIGS) as cluster, Server(directory / "registry") as registry:
-        for node_id in BROKERS:
+def running(directory, kind, broker_count):
+    with Cluster(directory, BROKER_CONFIGS) as cluster, contextlib.ExitStack() as services:
+        for node_id in range(1, broker_count + 1):
             cluster.add(node_id, "broker,controller" if node_id == 1 else "broker", kind)
         cluster.format()
         cluster.start()
-        yield System(cluster, registry)
+        yield System(cluster, services)
 
 
 class System:
-    """All seeds share it, each from its own thread."""
+    """Seeds that only ask questions share one, each from its own thread."""
 
-    def __init__(self, cluster, registry):
-        self.cluster, self.directory = cluster, cluster.directory
+    def __init__(self, cluster, services):
+        self.cluster, self.directory, self.services = cluster, cluster.directory, services
+        self.brokers = list(cluster.nodes)
+        self.registry_url = self.connect_url = self.target = None
         self.env = {k: v for k, v in os.environ.items() if not k.startswith(("KAVKA_", "XDG_"))}
         self.env |= {"HOME": str(self.directory), "KAVKA_BOOTSTRAP_SERVERS": cluster.bootstrap}
         self.configs = {"bootstrap.servers": cluster.bootstrap, "logger": CLIENT_LOG}
-        self.kavka("wait", "--ready", "--brokers", len(BROKERS), "--timeout", "10m")
+        self.connect()
+
+    def await_brokers(self):
+        """Returns when they are ready and agree on the topics."""
+        self.kavka("wait", "--ready", "--in-sync", "--brokers", len(self.brokers), "--timeout=10m")
+
+    def connect(self):
+        self.await_brokers()
         self.admin = AdminClient(self.configs)
         self.topic_admins = {}
-        self.registry_url = self.serve(registry, "registry", "serve")
 
-    def kavka(self, *words, **options):
-        return execute(KAVKA, *words, env=self.env, **options)
+    def start_registry(self):
+        server = self.services.enter_context(Server(self.directory / "registry"))
+        self.registry_url = self.serve(server, "registry", "serve")
+
+    def start_connect(self):
+        worker = self.services.enter_context(Worker(self.directory / "connect", env=self.env))
+        self.connect_url = worker.start("standalone", self.cluster.bootstrap).address
+
+    def start_target(self):
+        """A second cluster."""
+        self.target = self.services.enter_context(
+            running(self.directory / "target", self.cluster[1].kind, 1))
+
+    def restart(self, copy=None):
+        """Every partition gets a new leader epoch, and some a new leader. `copy` names two
+        directories of each node, of which the first replaces the second while it is down."""
+        self.admin = self.topic_admins = None
+        for node in reversed(self.cluster.nodes.values()):
+            node.stop()
+            if copy:
+                source, target = (node.directory / name for name in copy)
+                shutil.rmtree(target, ignore_errors=True)
+                shutil.copytree(source, target)
+        self.cluster.start()
+        self.connect()
+
+    def kavka(self, *words, env=None, **options):
+        return execute(KAVKA, *words, env=env or self.env, **options)
 
     def serve(self, server, *words):
         """Starts one of kavka's HTTP servers, and returns its URL."""
@@ -92,8 +127,8 @@ class System:
                                          "--timeout", WAIT_S * 1000, env=self.env)
         return line.split()[0].rstrip("/")
 
-    def register(self, schema_type, schema):
-        url = f"{self.registry_url}/subjects/{schema_type}/versions"
+    def register(self, schema_type, schema, subject=None):
+        url = f"{self.registry_url}/subjects/{subject or schema_type}/versions"
         return request("POST", url, {"schemaType": schema_type, "schema": schema}).json()["id"]
 
     def producer(self, configs):
@@ -105,6 +140,11 @@ class System:
     def partition_count(self, topic, client=None):
         """0 if there is no such topic. Refreshes the metadata of `client`."""
         return len((client or self.admin).list_topics(topic, WAIT_S).topics[topic].partitions)
+
+    def create_topic(self, topic, count, **options):
+        """The options are NewTopic's."""
+        results(self.admin.create_topics([NewTopic(topic, count, **options)]))
+        self.await_topic(topic, count)
 
     def await_topic(self, topic, count):
         """Returns when all brokers know that it has `count` partitions."""
@@ -124,9 +164,10 @@ class System:
         futures = self.topic_admins[topic].list_offsets(specs, isolation_level=level)
         return [futures[partition].result().offset for partition in specs]
 
-    def commit(self, group, topic, offsets):
-        """`offsets` is by partition."""
-        partitions = [TopicPartition(topic, *item) for item in offsets.items()]
+    def commit(self, group, topic, offsets, leader_epochs=None):
+        """`offsets` and `leader_epochs` are by partition."""
+        partitions = [TopicPartition(topic, index, offset, "", (leader_epochs or {}).get(index, -1))
+                      for index, offset in offsets.items()]
         change = [ConsumerGroupTopicPartitions(group, partitions)]
 
         def is_accepted():
@@ -140,13 +181,24 @@ class System:
         [result] = results(self.admin.list_consumer_group_offsets(query))
         return {p.partition: p.offset for p in result.topic_partitions if p.topic == topic}
 
-    def read(self, topic, indexes, read_committed):
-        """The messages of these partitions, by partition and offset."""
+    def write(self, topic, pairs, **options):
+        """Appends (key, value) pairs to the first partition."""
+        producer, errors = self.producer({"enable.idempotence": False}), []
+        self.partition_count(topic, producer)
+        for key, value in pairs:
+            producer.produce(topic, value, key, 0, lambda error, _: errors.append(error), **options)
+        if producer.flush(WAIT_S) or any(errors):
+            raise Failed(f"cannot produce to {topic}: {errors}")
+
+    def read(self, topic, indexes, read_committed, group=None):
+        """The messages of these partitions, or those that `group` has not read, by partition and
+        offset."""
+        start = OFFSET_STORED if group else OFFSET_BEGINNING
         configs = {"enable.partition.eof": True, "fetch.wait.max.ms": 50,
                    "isolation.level": "read_committed" if read_committed else "read_uncommitted"}
         messages, unfinished = [], set(indexes)
-        with contextlib.closing(self.consumer("inspector", configs)) as consumer:
-            consumer.assign([TopicPartition(topic, index, OFFSET_BEGINNING) for index in indexes])
+        with contextlib.closing(self.consumer(group or "inspector", configs)) as consumer:
+            consumer.assign([TopicPartition(topic, index, start) for index in indexes])
             while unfinished:
                 message = consumer.poll(WAIT_S)
                 if message is None:

@@ -53,6 +53,9 @@ def serialize_json(order):
     return json.dumps(order, ensure_ascii=order["amount"] % 2 == 0).encode(), order
 
 
+JSON = Encoding("json", serialize_json)
+
+
 def serialize_avro(order):
     data = io.BytesIO()
     fastavro.schemaless_writer(data, AVRO_SCHEMA, order)
@@ -78,7 +81,8 @@ def serialize_protobuf(order):
 
 def publish_encodings(system):
     """Writes each schema to a file and to the registry, and returns the encodings."""
-    encodings = [Encoding("json", serialize_json)] * 3
+    system.start_registry()
+    encodings = [JSON] * 3
     for name, value_format, serialize, file, schema, message_index in [
         ("avro", "avro", serialize_avro, "order.avsc", json.dumps(AVRO_SCHEMA), b""),
         ("protobuf", "protobuf-json", serialize_protobuf, "order.proto", PROTO_SCHEMA, b"\0"),

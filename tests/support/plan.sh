@@ -126,6 +126,7 @@ clients_lane()
 	isolated "a broker in 64 MiB" 400 tests/chaos/limits "${short[@]}"
 	isolated "tiered storage under chaos" 400 tests/chaos/tiered --short
 	isolated "answers against a model" 600 tests/model/run --seeds "$(pick 60 1000)"
+	isolated "changes against a model" 600 tests/model/run --changes --seeds "$(pick 42 1000)"
 	isolated "views and predictions" 600 tests/model/safety --seeds "$(pick 3 30)"
 	isolated "jobs against a model" 400 tests/chaos/jobs --short
 	isolated "migrate under chaos" 400 tests/chaos/migrate --short

@@ -1,0 +1,207 @@
+"""Changes of groups and their offsets."""
+
+import state
+from change import make_changes
+from model import Group, Position
+from question import expect, iso_time
+from tables import models
+
+TARGETS = "--to-earliest --to-latest --to-offset --to-datetime --by-duration --shift-by --from-file"
+
+
+def groups(history):
+    rng = history.rng
+    history.groups.append(Group(history.prefix + "shipping"))
+    history.add_topic()
+    for builder in history.builders:
+        history.step(builder.consume)
+    if rng.random() < 0.7:
+        history.step(history.restart)
+    history.advance(6, produce=8, transact=1, delete_records=1, add_partition=1, commit_offsets=1)
+    others = rng.sample([reset, streams_reset, delete, delete_offsets], 2)
+    make_changes(history, [reset, *others])
+
+
+def draw_member(c):
+    """Sometimes makes `c.group` read `c.topic`, and then returns the group's name."""
+    if c.rng.random() >= 0.25:
+        return None
+    c.history.join(c.group, c.topic)
+    return c.group.name
+
+
+def draw_groups(c):
+    existing = state.names(c.before, "group")
+    if existing and c.maybe(0.3, "--all-groups"):
+        return existing
+    names = c.some([group.name for group in c.history.groups])
+    c.operands("--group", names)
+    return sorted(names)
+
+
+def draw_partitions(c):
+    selected = []
+    for topic in c.some(c.history.topics):
+        indexes = [p.index for p in topic.partitions]
+        if not c.maybe(0.6, "--topic", topic.name):
+            indexes = c.some(indexes)
+            c.add("--topic", f"{topic.name}:{','.join(map(str, indexes))}")
+        selected += [(topic.name, index) for index in indexes]
+    return selected
+
+
+def draw_target(c):
+    """Returns a function of a partition and its committed offset, which gives the new offset or
+    None for a failure."""
+    time, offset, shift = c.time(), c.rng.randint(0, 20), c.rng.randint(-6, 12)
+    position, is_streams = c.position(), c.command == "streams-reset"
+
+    def current(p, at):
+        return p.end if at is None else at
+
+    def shifted(p, at):
+        return None if at is None and not is_streams else p.clamp(current(p, at) + shift)
+
+    targets = [
+        ("--to-earliest", lambda p, at: p.start),
+        ("--to-latest", lambda p, at: p.end),
+        (f"--to-offset={offset}", lambda p, at: p.clamp(offset)),
+        (f"--to-datetime={iso_time(time)}", lambda p, at: p.resolve(Position("@", time), False)),
+        ("--by-duration=PT1H", lambda p, at: p.end),  # only markers are that new
+        *[(f"--shift-by={shift}", shifted)] * 3,
+    ]
+    if not is_streams:
+        targets += [("--to-current", current),
+                    (f"--to={position}", lambda p, at: p.clamp(p.resolve(position, False)))]
+    option, target = c.rng.choice(targets)
+    c.add(option)
+    return target
+
+
+def draw_file(c, selections):
+    """Writes offsets for each group's partitions. Returns them clamped, or as None where there is
+    no such partition."""
+    logs = c.history.partitions
+    rows = [(g, key, c.rng.randint(0, 20)) for g, keys in selections.items() for key in keys]
+    c.rng.shuffle(rows)
+    c.add("--from-file", c.file("".join(f"{g},{t},{index},{at}\n" for g, (t, index), at in rows)))
+    return {group: {key: logs[key].clamp(at) if key in logs else None
+                    for g, key, at in rows if g == group} for group in selections}
+
+
+def new_offsets(rows):
+    return {("offset", row["topic"], row["partition"], row["group"]): row["newOffset"]
+            for row in rows if "newOffset" in row}
+
+
+def with_groups(offsets):
+    """A commit creates its group."""
+    return offsets | {("group", group): "EMPTY" for *_, group in offsets}
+
+
+def expect_resumption(c, offsets):
+    """The consumers of one group and topic receive the records from the printed offsets on."""
+    _, topic, _, group = c.rng.choice(sorted(offsets))
+    logs = {index: p for (name, index), p in c.history.partitions.items() if name == topic
+            and p.start <= offsets.get(("offset", topic, index, group), -1) <= p.end}
+    expected = [(index, r.offset) for index, p in logs.items() for r in p.records
+                if r.offset >= offsets["offset", topic, index, group]]
+    messages = c.system.read(topic, list(logs), False, group)
+    expect("records after the reset", [(m.partition(), m.offset()) for m in messages], expected)
+    # librdkafka does not always validate a commit's leader epoch, as Java's client and kavka do.
+    rows = c.json("consumer", topic, "--group", group, "--exit",
+                  "--command-property=enable.auto.commit=false")
+    expect("records after the reset",
+           sorted((r["partition"], r["offset"]) for r in rows if r["partition"] in logs), expected)
+
+
+@models("groups reset", f"--group --all-groups --topic --all-topics --to --to-current {TARGETS}")
+def reset(c):
+    active, logs = draw_member(c), c.history.partitions
+    c.begin("groups reset")
+    names = draw_groups(c)
+    if c.rng.random() < 0.2:
+        plans = draw_file(c, {name: c.some(logs) + [("missing", 0)] * (c.rng.random() < 0.25)
+                              for name in names})
+    else:
+        named = draw_partitions(c) if c.rng.random() < 0.5 else None
+        if not named:
+            c.maybe(0.5, "--all-topics")
+        target, plans = draw_target(c), {}
+        for name in names:
+            commits = state.commits(c.before, name)
+            plans[name] = {key: target(logs[key], commits.get(key)) for key in named or commits}
+    failed = [name for name in names if name == active or None in plans[name].values()]
+    offsets = {("offset", *key, name): offset for name in names if name not in failed
+               for key, offset in plans[name].items()}
+    c.perform("--execute")
+    c.expect_effects(with_groups(offsets))
+    c.expect_status(offsets, failed)
+    c.expect_listed(new_offsets, offsets)
+    if offsets:
+        expect_resumption(c, offsets)
+
+
+@models("streams-reset", "--application-id --input-topics --intermediate-topics --internal-topics "
+        f"--force {TARGETS}")
+def streams_reset(c):
+    name, logs = c.group.name, c.history.partitions
+    internal = [f"{name}-store-changelog", f"{name}-join-repartition"]
+    for topic in [*internal, c.rng.choice([f"{name}-output", f"{name}2-store-changelog"])]:
+        c.system.create_topic(topic, 1)
+    active = draw_member(c)
+    c.begin("streams-reset")
+    c.operands("--application-id", [name])
+    is_forced, is_missing = c.maybe(0.5, "--force"), c.rng.random() < 0.15
+    c.add("--input-topics", c.topic.name + ",missing" * is_missing)
+    inputs = [key for key in logs if key[0] == c.topic.name]
+    if c.rng.random() < 0.3:
+        plan = draw_file(c, {group.name: inputs for group in c.history.groups})[name]
+    else:
+        target, commits = draw_target(c), state.commits(c.before, name)
+        plan = {key: target(logs[key], commits.get(key)) for key in inputs}
+    for topic in c.history.topics:
+        if topic is not c.topic and c.maybe(0.3, "--intermediate-topics", topic.name):
+            plan |= {(topic.name, p.index): p.end for p in topic.partitions}
+    if c.maybe(0.3, "--internal-topics", internal[0]):
+        del internal[1:]
+    failed = [name] if is_missing or (active and not is_forced) else []
+    if failed:
+        plan, internal = {}, []
+    offsets = {("offset", *key, name): offset for key, offset in plan.items()}
+    c.perform()
+    c.expect_status(offsets, failed)
+    c.expect_listed(new_offsets, offsets)
+    c.expect_listed(lambda rows: {r["internalTopic"] for r in rows if "deleted" in r}, {*internal})
+    c.expect_effects(with_groups(offsets) | state.without_topics(c.before, internal))
+    if offsets:
+        expect_resumption(c, offsets)
+
+
+@models("groups delete", "--group --all-groups")
+def delete(c):
+    draw_member(c)
+    c.begin("groups delete")
+    names = draw_groups(c)
+    deleted = [name for name in names if c.before.get(("group", name)) == "EMPTY"]
+    c.perform()
+    c.expect_effects({fact: None for fact in c.before if fact[-1] in deleted})
+    c.expect_status(deleted, [name for name in names if name not in deleted])
+    c.expect_listed(lambda rows: sorted(row["group"] for row in rows if not row["error"]), deleted)
+
+
+@models("groups delete-offsets", "--group --topic --all-topics")
+def delete_offsets(c):
+    name, active = c.group.name, draw_member(c)
+    c.begin("groups delete-offsets")
+    c.operands("--group", [name])
+    keys = state.commits(c.before, name) if c.maybe(0.3, "--all-topics") else draw_partitions(c)
+    failed = {topic for topic, _ in keys if active and topic == c.topic.name}
+    deleted = {key for key in keys if key[0] not in failed}
+    if ("group", name) not in c.before:
+        deleted, failed = set(), {name}
+    c.perform()
+    c.expect_effects({("offset", *key, name): None for key in deleted})
+    c.expect_status(deleted, failed)
+    c.expect_listed(lambda rows: {(r["topic"], r["partition"]) for r in rows if not r["error"]},
+                    deleted)

@@ -1,0 +1,94 @@
+"""The binary's tables of commands and options, and which of their rows the model draws."""
+
+import functools
+import itertools
+import re
+from pathlib import Path
+
+from harness import KAVKA, WAIT_S, run
+
+# Any command that has one of these may get it, with one of these values, and must do the same.
+NEUTRAL = {
+    "--batch-size": [1, 200],
+    "--checkpoint-ms": [100, 5000],
+    "--command-property": ["client.id=model"],
+    "--compression-codec": ["gzip", "snappy", "lz4", "zstd"],
+    "--max-block-ms": [WAIT_S * 1000],
+    "--max-memory-bytes": [2 << 20],
+    "--metadata-expiry-ms": [1000],
+    "--quiet": [None],
+    "--request-required-acks": ["all"],
+    "--retry-backoff-ms": [10],
+    "--socket-buffer-size": [4096],
+    "--yes": [None],
+}
+# Change gives these to each command that has them.
+COMMON = {"--bootstrap-server", "--command-config", "--connect", "--dry-run", "--execute", "--json",
+          "--output", "--profile", "--registry", "--registry-timeout-ms", "--request-timeout-ms",
+          "--timeout", "--to-profile"}
+MODELLED = {}  # command: the other options that are drawn for it
+LINES = []  # (command, options) of each change so far
+
+
+def models(command, drawn=""):
+    """Declares that the decorated function runs `command`, with some of the options `drawn`."""
+    MODELLED.setdefault(command, set()).update(drawn.split())
+    return lambda function: function
+
+
+@functools.cache
+def completions(*words):
+    lines = run(KAVKA, "complete", "--", "kavka", *words).splitlines()
+    return [line.split("\t")[0] for line in lines]
+
+
+def options(command):
+    return completions(*command.split(), "--")
+
+
+def has_command(command):
+    *parents, name = command.split()
+    return name in completions(*parents, "")
+
+
+def actions(name):
+    """The command with each of its verbs or subcommands, or alone if it has none."""
+    text = run(KAVKA, "help", name, "--all")
+    if listing := re.search(r"^(?:Verbs|Subcommands).*\n((?:.+\n)+)", text, re.MULTILINE):
+        return [f"{name} {word}" for word in re.findall(r"^  (\S+)", listing[1], re.MULTILINE)]
+    return [name]
+
+
+def unmodelled():
+    """Yields (command, option or None) for the entries of that file."""
+    for line in Path(__file__).with_name("unmodelled").read_text().splitlines():
+        if line.startswith(" "):
+            names = [word.split("|") for word in line.split() if not word.startswith("--")]
+            yield from itertools.product(map(" ".join, itertools.product(*names)),
+                                         re.findall(r" (--\S+)", line) or [None])
+
+
+def omissions():
+    """Yields the rows that are neither drawn nor listed, and the entries that match no row."""
+    listed, used = set(unmodelled()), set()
+    for name in completions(""):
+        for command in actions(name):
+            rows = {None}
+            if command in MODELLED:
+                rows = set(options(command)) - MODELLED[command] - COMMON - set(NEUTRAL)
+            for option in sorted(rows):
+                entries = listed & {(command, option), (name, option), ("*", option)}
+                used |= entries
+                if not entries:
+                    yield f"neither drawn nor in tests/model/unmodelled: {command} {option or ''}"
+    for command, option in listed - used:
+        yield f"obsolete in tests/model/unmodelled: {command} {option or ''}"
+    for command, drawn in MODELLED.items():
+        if not has_command(command) or drawn - set(options(command)):
+            yield f"the binary lacks a command or its drawn options: {command}"
+
+
+def never_drawn():
+    for command, declared in MODELLED.items():
+        for option in declared.difference(*(drawn for name, drawn in LINES if name == command)):
+            yield f"never drawn: {command} {option}"
