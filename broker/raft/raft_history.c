@@ -13,8 +13,8 @@
  *	a snapshot	The follower looks for its last committed record in the snapshot's lineage.
  *
  * On a contradiction, and never for lack of knowledge, the follower stops (raft_committed.c).
- * Snapshots of Apache Kafka, of kavka 0.5 and of a recovery (recovery.h) have no lineage. It then
- * restarts at their last record, with an unknown checksum. */
+ * Snapshots of Apache Kafka, of kavka 0.5 and of a recovery (recovery.h) have no lineage. It is
+ * then rebuilt from what remains of the log before them. */
 #include "base/fault.h"
 #include "base/mem.h"
 #include "raft/raft_int.h"
@@ -40,6 +40,40 @@ static void history_add(struct raft *r, int32_t leader_epoch, int64_t start_offs
 		.leader_epoch = leader_epoch, .start_offset = start_offset, .crc = crc};
 }
 
+/* Unknown unless the batch at `offset` is intact and certainly the first of its epoch. */
+static int32_t history_read_crc(struct raft *r, int64_t offset)
+{
+	struct slice bytes = SLICE_NULL;
+	int32_t crc = CRC_UNKNOWN;
+	struct batch b;
+
+	if (offset > 0 && offset == log_start_offset(r->log))
+		return crc;
+	if (log_read_copy(r->log, offset, 1, log_end_offset(r->log), NULL, &bytes, NULL) == 0 &&
+	    batch_parse(&b, bytes.data, bytes.len) == 0 && batch_is_control(&b))
+		crc = (int32_t)b.crc;
+	slice_unref(&bytes);
+	return crc;
+}
+
+/* Without it, an upgraded node could not identify its last epoch until the next election. */
+static void history_rebuild(struct raft *r, struct snapshot_id id)
+{
+	int64_t offset = log_start_offset(r->log);
+	int32_t epoch = -1;
+
+	while (offset < MIN(id.end_offset, log_end_offset(r->log)) &&
+	       log_epoch_at(r->log, offset) > epoch) {
+		epoch = log_epoch_at(r->log, offset);
+		history_add(r, epoch, offset, history_read_crc(r, offset));
+		log_epoch_end(r->log, epoch, &epoch, &offset);
+	}
+	if (epoch != id.epoch) {
+		r->lineage.count = 0;
+		history_add(r, id.epoch, id.end_offset - 1, CRC_UNKNOWN);
+	}
+}
+
 void raft_history_load(struct raft *r, struct snapshot_id id, struct raft_lineage lineage)
 {
 	assert(r->lineage.count == 0);
@@ -49,7 +83,7 @@ void raft_history_load(struct raft *r, struct snapshot_id id, struct raft_lineag
 		history_add(r, e->leader_epoch, e->start_offset, e->crc);
 	}
 	if (lineage.count == 0 && id.end_offset > 0)
-		history_add(r, id.epoch, id.end_offset - 1, CRC_UNKNOWN);
+		history_rebuild(r, id);
 }
 
 void raft_history_append(struct raft *r, const struct batch *b)

@@ -427,21 +427,27 @@ static void voter_advance(int epoch_count)
 	voter_restart();
 }
 
-/* The broker's last record is in the backup's last epoch, or in one whose number is used again. */
+/* The broker's last record is in the backup's last epoch, or in one whose number is used again.
+ * After an upgrade, it is also in a snapshot without a lineage. */
 static void test_a_snapshot_of_a_restored_voter_is_refused(void **state UNUSED)
 {
-	for (int reuses_epoch = 0; reuses_epoch < 2; reuses_epoch++) {
+	enum { SAME_EPOCH, REUSED_EPOCH, UPGRADED };
+
+	for (int kind = SAME_EPOCH; kind <= UPGRADED; kind++) {
 		world_begin(1 << 20);
 		w.ops.wall_ms = world_wall_ms;
 		replicate(1);
 		node_shell(&w.voter, "cp -r . ../backup");
-		if (reuses_epoch) {
+		if (kind != SAME_EPOCH) {
 			world_stop();
 			voter_restart();
 			assert_int_equal(node_open(&w.broker), 0);
 		}
 		replicate(1);
 		world_step();
+		if (kind == UPGRADED)
+			node_write_snapshot(&w.broker,
+					    (struct snapshot_id){raft_log_end(w.broker.raft), 2});
 		world_stop();
 		node_shell(&w.voter, "rm * && cp ../backup/* .");
 		voter_advance(1);
@@ -453,13 +459,17 @@ static void test_a_snapshot_of_a_restored_voter_is_refused(void **state UNUSED)
 
 static void test_a_snapshot_is_verified_as_far_as_its_lineage_reaches(void **state UNUSED)
 {
-	for (int has_lineage = 0; has_lineage < 2; has_lineage++) {
+	enum { LINEAGE, LOG_ONLY, NEITHER };
+
+	for (int kind = LINEAGE; kind <= NEITHER; kind++) {
 		world_begin(1 << 20);
 		replicate(2);
 		world_step();
-		if (!has_lineage)
+		if (kind != LINEAGE)
 			node_write_snapshot(&w.voter, (struct snapshot_id){3, 1});
 		world_stop();
+		if (kind == NEITHER)
+			node_shell(&w.voter, "rm *.log *index *.snapshot leader-*");
 		voter_advance(2);
 		voter_advance(2);
 		assert_int_equal(node_open(&w.broker), 0);
@@ -467,7 +477,7 @@ static void test_a_snapshot_is_verified_as_far_as_its_lineage_reaches(void **sta
 		int64_t start = raft_log_start(w.broker.raft);
 
 		assert_true(start > 0);
-		assert_int_equal(raft_unverified_end(w.broker.raft), has_lineage ? 0 : start);
+		assert_int_equal(raft_unverified_end(w.broker.raft), kind == NEITHER ? start : 0);
 		world_end();
 	}
 }
