@@ -441,16 +441,38 @@ static int format(const struct config *config, const struct ensemble *e, struct 
 	return storage_format(&env, &options, err);
 }
 
+/* The caller finalizes e->file, also after a failure. */
+static int translate_file(struct props *out, struct ensemble *e, const char *path, struct err *err)
+{
+	props_init(&e->file);
+	int rc = props_read(&e->file, path, err);
+
+	if (rc == 0 && (ensemble_read(e, err) < 0 || translate(out, e, err) < 0))
+		rc = err_add(err, E_INVALID, "%s", path);
+	return rc;
+}
+
+int ensemble_load_config(struct config **out, const char *path, struct err *err)
+{
+	struct ensemble e = {0};
+	struct props translated;
+
+	props_init(&translated);
+	int rc = translate_file(&translated, &e, path, err);
+
+	if (rc == 0)
+		rc = settings_load(out, &translated, path, err);
+	props_fini(&translated);
+	props_fini(&e.file);
+	return rc;
+}
+
 int zookeeper_prepare_controller(struct props *out, const char *path, struct err *err)
 {
 	struct ensemble e = {0};
 	struct config *config = NULL;
-	int rc;
+	int rc = translate_file(out, &e, path, err);
 
-	props_init(&e.file);
-	rc = props_read(&e.file, path, err);
-	if (rc == 0 && (ensemble_read(&e, err) < 0 || translate(out, &e, err) < 0))
-		rc = err_add(err, E_INVALID, "%s", path);
 	if (rc == 0)
 		rc = settings_load(&config, out, path, err);
 	if (rc == 0)

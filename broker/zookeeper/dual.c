@@ -215,3 +215,12 @@ void dual_reduce_as_started(struct props *file)
 	if (is_dual(file) && joins(file, &(struct dual_start){.is_dry_run = true}))
 		reduce_to_zookeeper(file);
 }
+
+void dual_reduce_as_stopped(struct props *file)
+{
+	if (!is_dual(file))
+		return;
+	if (!has_sample_dir(file) || !is_formatted(&file->arena, KRAFT_LOG_DIR))
+		dual_reduce_as_started(file);
+	dual_reduce_to_kraft(file);
+}

@@ -33,6 +33,9 @@ void dual_reduce(struct props *file, const struct dual_start *start);
 /* For the file of a running server, with its overrides applied. Its data shows the decision. */
 void dual_reduce_as_started(struct props *file);
 
+/* For the file of a stopped server. If both kinds have data: KRaft, as in rule 5. */
+void dual_reduce_as_stopped(struct props *file);
+
 /* For kafka-storage, which only KRaft has. */
 void dual_reduce_to_kraft(struct props *file);
 

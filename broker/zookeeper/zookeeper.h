@@ -49,6 +49,11 @@ MUST_USE int zookeeper_join(struct props *broker, const char *path, int64_t wait
  * controller inherits. E_UNREACHABLE: call it again. E_INVALID: the broker's id is taken. */
 MUST_USE int zookeeper_commit_join(struct props *broker, const char *path, struct err *err);
 
+/* Loads `file`, which was read from `path`, and first translates it if it is ZooKeeper's or that of
+ * a broker in ZooKeeper mode. Neither connects nor formats. E_INVALID; -errno. */
+MUST_USE int zookeeper_load_stopped(struct config **out, struct props *file, const char *path,
+				    struct err *err);
+
 /* ---- Clients -------------------------------------------------------------------------------- */
 
 struct zookeeper_voter {

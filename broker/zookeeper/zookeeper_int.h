@@ -39,6 +39,11 @@ bool setting_matches(const char *key, const char *const *patterns);
 MUST_USE int settings_load(struct config **out, const struct props *props, const char *path,
 			   struct err *err);
 
+/* ---- controller.c ---- */
+
+/* Translates and loads the ZooKeeper config file at `path`. */
+MUST_USE int ensemble_load_config(struct config **out, const char *path, struct err *err);
+
 /* ---- session.c, metadata.c ---- */
 
 /* Sends a request. E_UNREACHABLE for any failure. */

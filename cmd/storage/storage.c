@@ -10,6 +10,7 @@
 #include "metadata/storage_format.h"
 #include "output/print.h"
 #include "zookeeper/dual.h"
+#include "zookeeper/zookeeper.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -137,6 +138,20 @@ static int storage_failure(const struct run *run, const struct err *err)
 
 int storage_load(const char *path, struct config **config, struct err *err)
 {
+	struct props file;
+	int rc;
+
+	props_init(&file);
+	rc = props_read(&file, path, err);
+	dual_reduce_as_stopped(&file);
+	if (rc == 0)
+		rc = zookeeper_load_stopped(config, &file, path, err);
+	props_fini(&file);
+	return rc;
+}
+
+static int storage_load_kraft(const char *path, struct config **config, struct err *err)
+{
 	struct config_load_options options = {.path = path};
 	struct props file;
 	int rc;
@@ -207,7 +222,7 @@ static int storage_format_run(struct run *run, void *data)
 		return help_usage(run, &err);
 	}
 	env_posix_init(&env);
-	rc = storage_load(args->config, &config, &err);
+	rc = storage_load_kraft(args->config, &config, &err);
 	if (rc == 0) {
 		struct storage_format_options options = {
 			.config = config, .cluster_id = args->cluster_id,
@@ -238,7 +253,7 @@ static int storage_info_run(struct run *run, void *data)
 	size_t problems;
 
 	env_posix_init(&env);
-	if (storage_load(args->config, &config, &err) < 0)
+	if (storage_load_kraft(args->config, &config, &err) < 0)
 		return storage_failure(run, &err);
 	problems = storage_info(&env, config, storage_print_line, NULL);
 	config_unref(config);

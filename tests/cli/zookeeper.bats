@@ -746,3 +746,32 @@ ensemble()
 	run -0 "${check[@]}" --data data
 	[[ $output != *kraft-combined-logs* ]]
 }
+
+@test "a broker's metadata recovers a ZooKeeper that was restored from a backup" {
+	broker_file 0 broker.id=-1 reserved.broker.max.id=50
+	start zk 0
+	ready zk 0
+	stop 0 zk
+	cp -r zk backup
+	# The generated id is now only in the log directory.
+	broker_file 0 broker.id=-1
+	start zk 0
+	ready zk 0
+	"$KAVKA_BIN" topics create late --wait -b "$BROKER"
+	seq 10 | "$KAVKA_BIN" producer late -b "$BROKER"
+	stop 0 zk
+	rm -r zk
+	mv backup zk
+	start zk
+	ready zk
+	refused recover-quorum kafka-server-start 0.properties
+	stop zk
+
+	"$KAVKA_BIN" storage export-metadata -c 0.properties --file 0.metadata
+	"$KAVKA_BIN" storage recover-quorum -c zk.properties --candidate 0.metadata --from 51 --yes
+	rm data-0/__cluster_metadata-0/truncation-refused
+	start zk 0
+	ready zk 0
+	run -0 "$KAVKA_BIN" offsets --topic late -b "$BROKER"
+	out_has late:0:10
+}
