@@ -229,10 +229,12 @@ static int before_parse(const struct run *run, const char *text, struct place *o
 	return 0;
 }
 
+/* A partition whose offset cannot be resolved gets an `error`. Fails if all do. */
 static int topics_before(struct client *c, struct place before, struct position *items,
 			 size_t count, struct err *err)
 {
 	struct admin_batch batch;
+	size_t failed_count = 0;
 
 	if (before.kind == PLACE_OFFSET) {
 		for (size_t i = 0; i < count; i++)
@@ -257,8 +259,9 @@ static int topics_before(struct client *c, struct place before, struct position 
 				    count, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		items[i].offset = logs[i].end_offset;
-		if (logs[i].error)
-			rc = kafka_error_at(err, logs[i].error, logs[i].topic, logs[i].partition);
+		items[i].error = logs[i].error;
+		if (logs[i].error && ++failed_count == count)
+			rc = kafka_error_at(err, logs->error, logs->topic, logs->partition);
 	}
 	admin_batch_fini(&batch);
 	return rc;
@@ -401,6 +404,18 @@ static void outcome_refused(struct deletion *d, size_t index, int16_t error)
 
 	kafka_error_set(&why, error, STR_NULL);
 	outcome_set(d, index, &why, !kafka_error_is_retriable(error));
+}
+
+/* A partition with an unresolved offset is never sent, even if its error is retriable. */
+static void outcomes_init(struct deletion *d)
+{
+	d->outcomes = arena_array(&d->run->arena, d->count + 1, sizeof(*d->outcomes));
+	for (size_t i = 0; i < d->count; i++) {
+		if (d->items[i].error == KERR_NONE)
+			continue;
+		outcome_refused(d, i, d->items[i].error);
+		d->outcomes[i].is_final = true;
+	}
 }
 
 static void outcomes_abort(struct deletion *d, const struct err *why)
@@ -697,8 +712,8 @@ static int delete_warn(const struct deletion *d, struct err *err)
 	struct proposal proposal = {.arena = &d->run->arena};
 
 	for (const struct position *at = d->items; at < d->items + d->count; at++) {
-		/* Brokers refuse these. */
-		if (at->offset < TO_HIGH_WATERMARK)
+		/* Nothing is deleted from these. */
+		if (at->error || at->offset < TO_HIGH_WATERMARK)
 			continue;
 		proposal_add(&proposal, (struct proposed){PROPOSE_DELETE_RECORDS, at->topic,
 							  at->partition, .number = at->offset});
@@ -753,7 +768,7 @@ static int delete_records_run(struct run *run, void *data)
 		connect_close(&connection);
 		return delete_records_failure(run, &err);
 	}
-	d.outcomes = arena_array(&run->arena, d.count + 1, sizeof(*d.outcomes));
+	outcomes_init(&d);
 	/* delete-records reports an unreachable cluster as the outcome of each partition. */
 	if (!is_purge)
 		rc = delete_warn(&d, &err);
