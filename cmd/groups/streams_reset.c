@@ -341,15 +341,16 @@ static struct position *offsets_partitions(struct groups *g, const struct metada
 	return items;
 }
 
-/* The file must list exactly these partitions. */
+/* The application's lines must list exactly these partitions. If it has none, as after a change
+ * of its id, those of the other groups apply, unless they conflict. */
 static int offsets_from_file(struct groups *g, struct position *items, size_t count,
 			     struct err *err)
 {
 	const struct str application = str_of(g->args->application);
-	struct str group = application;
+	const char *path = g->args->from_file;
+	struct str *sources = arena_array(g->arena, count, sizeof(*sources)); /* groups */
 	struct reset_file file;
-	struct position *rows;
-	size_t row_count;
+	bool has_own = false;
 	int rc = reset_file_read(g, application, &file, err);
 
 	if (g->run->is_apache && rc == E_USAGE)
@@ -358,29 +359,34 @@ static int offsets_from_file(struct groups *g, struct position *items, size_t co
 			       "format `TOPIC,PARTITION,OFFSET`.");
 	if (rc < 0)
 		return rc;
-	/* A file of a single group is meant for the application, which may have been renamed. */
-	if (file.count > 0 && str_eq(file.rows[0]->group, file.rows[file.count - 1]->group))
-		group = file.rows[0]->group;
-	if (!str_eq(group, application))
-		print_error("%s: warning: %s has only offsets of group %.*s: using them for %.*s\n",
-			    g->run->name, g->args->from_file, STR(group), STR(application));
-	row_count = reset_file_take(&file, group, g->arena, &rows);
-	if (row_count == 0)
-		return err_set(err, E_INVALID, "%s has no offsets for group %.*s",
-			       g->args->from_file, STR(application));
-	for (size_t i = 0; i < row_count; i++) {
-		struct position *p = bsearch(&rows[i], items, count, sizeof(*items), position_cmp);
+	for (size_t i = 0; i < file.count; i++)
+		has_own |= str_eq(file.rows[i]->group, application);
+	if (!has_own && file.count > 0)
+		print_error("%s: warning: %s has no offsets for group %.*s: using all its lines\n",
+			    g->run->name, path, STR(application));
+	for (size_t i = 0; i < file.count; i++) {
+		const struct reset_row *row = file.rows[i];
+		const struct position key = {.topic = row->topic, .partition = row->partition};
+		struct position *p = bsearch(&key, items, count, sizeof(*items), position_cmp);
 
+		if (has_own && !str_eq(row->group, application))
+			continue;
 		if (!p)
-			return err_set(err, E_INVALID, "%s: %.*s-%d is not in an input topic",
-				       g->args->from_file, STR(rows[i].topic), rows[i].partition);
-		p->offset = rows[i].offset;
+			return err_set(err, E_INVALID, "%s: %.*s-%d is not in an input topic", path,
+				       STR(key.topic), key.partition);
+		if (p->offset != OFFSET_NONE && p->offset != row->offset &&
+		    !str_eq(sources[p - items], row->group))
+			return err_set(err, E_INVALID, "%s: groups %.*s and %.*s differ in %.*s-%d",
+				       path, STR(sources[p - items]), STR(row->group),
+				       STR(key.topic), key.partition);
+		p->offset = row->offset;
+		sources[p - items] = row->group;
 	}
 	for (size_t i = 0; i < count; i++)
 		if (items[i].offset == OFFSET_NONE)
 			return err_set(err, E_INVALID, "%s has no offset for %.*s-%d in group %.*s",
-				       g->args->from_file, STR(items[i].topic), items[i].partition,
-				       STR(group));
+				       path, STR(items[i].topic), items[i].partition,
+				       STR(application));
 	return 0;
 }
 

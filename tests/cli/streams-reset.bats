@@ -246,17 +246,17 @@ own()
 @test "streams-reset: only the application's lines of a file count" {
 	improvement
 	stopped_application
-	printf '%s\n' {y,z}",$T-in,"{0,1}",9" >other.csv
+	printf '%s\n' "y,$T-in,"{0,1}",1" "z,$T-in,"{0,1}",9" >other.csv
 	own "$T" --input-topics "$T-in" --from-file other.csv
 	expect 1
-	err_has "has no offsets for group $T"
+	err_has "groups y and z differ in $T-in-0"
 	printf '%s\n' "$T,$T-in,0,2" "$T,$T-in,1,0" | cat - other.csv >all.csv
 	own "$T" --input-topics "$T-in" --from-file all.csv
 	expect 0
 	[ "$(committed | sort)" = $'0 2\n1 0' ]
-	printf '%s\n' "old,$T-in,0,1" "old,$T-in,1,0" >renamed.csv
+	printf '%s\n' "old,$T-in,0,1" {old,older}",$T-in,1,0" >renamed.csv
 	own "$T" --input-topics "$T-in" --from-file renamed.csv
 	expect 0
-	err_has "only offsets of group old"
+	err_has "has no offsets for group $T"
 	[ "$(committed | sort)" = $'0 1\n1 0' ]
 }
