@@ -59,11 +59,8 @@ add_custom_target(docs ALL DEPENDS ${man_pages} ${completion_dir}/bash ${complet
 
 # ---- Installation ----------------------------------------------------------------------------
 install(TARGETS kavka RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT kafka)
-# Beside its links, so that every copy of bin has it.
-install(PROGRAMS ${CMAKE_SOURCE_DIR}/packaging/kavka.sh DESTINATION ${CMAKE_INSTALL_BINDIR}
-	COMPONENT kafka)
 install(CODE "
-	set(SCRIPT kavka.sh)
+	set(SCRIPT_DIR \"${CMAKE_SOURCE_DIR}/packaging\")
 	set(KAVKA \"${run_kavka}\")
 	set(root \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}\")
 	set(BIN_DIR \"\${root}/${CMAKE_INSTALL_BINDIR}\")
@@ -77,6 +74,8 @@ install(CODE "
 	if(NOT EXISTS \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/config\")
 		file(INSTALL ${CMAKE_SOURCE_DIR}/config DESTINATION \"\${CMAKE_INSTALL_PREFIX}\")
 	endif()" COMPONENT kafka EXCLUDE_FROM_ALL)
+# Empty: courses move jars there, such as the JMX exporter's.
+install(DIRECTORY DESTINATION libs COMPONENT kafka EXCLUDE_FROM_ALL)
 
 foreach(page ${man_pages})
 	string(REGEX MATCH "[0-9]$" section ${page})

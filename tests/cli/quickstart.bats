@@ -207,6 +207,26 @@ connect_flows()
 	[ ${#output} -eq 22 ]
 }
 
+@test "quickstart: an edit applies to one script, or in kafka-run-class.sh to all" {
+	local option=-Djava.security.manager
+
+	sed -i --follow-symlinks '1a echo edited' bin/kafka-topics.sh
+	run -0 bin/kafka-topics.sh --version
+	out_has edited
+	run -0 bin/kafka-storage.sh random-uuid
+	[ ${#output} -eq 22 ]
+
+	run ! bin/kafka-run-class.sh -name kafkaServer -loggc -Xmx1g "$option" kafka.Kafka nosuch
+	out_has "$option in KAFKA_OPTS"
+	sed -i --follow-symlinks "1a KAFKA_OPTS=$option" bin/kafka-run-class.sh
+	run ! bin/kafka-server-start.sh nosuch
+	out_has "$option in KAFKA_OPTS"
+}
+
+@test "quickstart: there is a libs directory for a course's jars" {
+	[ -d libs ]
+}
+
 @test "quickstart: the .sh names work in a copy of bin" {
 	cp -al bin "$DATA"
 	"$DATA/bin/kafka-storage.sh" random-uuid
