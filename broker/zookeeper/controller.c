@@ -83,8 +83,8 @@ static void warn_unenforced(const char *name)
 		 name);
 }
 
-/* Refuses a security setting, which messages call `name`. The SASL provider only offers a login:
- * ZooKeeper, too, still admits clients without one. */
+/* Refuses a security setting, which messages call `name`. The SASL provider only offers a login,
+ * and ZooKeeper ignores requireClientAuthScheme: with both, it still admits anonymous clients. */
 static int check_security(const char *key, const char *value, const char *name, bool is_binding,
 			  struct err *err)
 {
@@ -92,7 +92,7 @@ static int check_security(const char *key, const char *value, const char *name, 
 
 	if (!setting_matches(key, security_keys) || !is_enabled(value))
 		return 0;
-	if (!is_binding ||
+	if (!is_binding || strcmp(key, "requireClientAuthScheme") == 0 ||
 	    (setting_matches(key, provider_keys) && strcmp(value, SASL_PROVIDER) == 0)) {
 		warn_unenforced(name);
 		return 0;

@@ -405,8 +405,10 @@ api()
 		<(cat zk.properties; echo sessionRequireClientSASLAuth=true)
 	[ ! -e zk ]
 
+	echo requireClientAuthScheme=sasl >>zk.properties
 	JAVA_TOOL_OPTIONS=-Dzookeeper.sslQuorum=true start zk
 	ready zk
+	grep -q 'WARN.*requireClientAuthScheme has no effect' zk.log
 	grep -q 'WARN.*authProvider.1 has no effect' zk.log
 	grep -q 'WARN.*section Server in the JAAS file has no effect' zk.log
 	grep -q 'WARN.*sslQuorum in .JAVA_TOOL_OPTIONS has no effect' zk.log
@@ -419,12 +421,12 @@ api()
 @test "zookeeper: security settings that cannot be enforced are refused by name" {
 	local setting
 
-	for setting in requireClientAuthScheme=sasl authProvider.1=x secureClientPort=1 \
+	for setting in enforce.auth.enabled=true authProvider.1=x secureClientPort=1 \
 		sslQuorum=true quorum.auth.enableSasl=true; do
 		refused "${setting%=*} cannot be enforced" zookeeper-server-start \
 			<(cat zk.properties; echo "$setting")
 	done
-	for setting in requireClientAuthScheme=sasl authProvider.2=x sslQuorum=true; do
+	for setting in enforce.auth.enabled=true authProvider.2=x sslQuorum=true; do
 		KAFKA_OPTS="-Dzookeeper.portUnification=false -Dzookeeper.$setting" \
 			refused "${setting%=*} in" zookeeper-server-start zk.properties
 	done
