@@ -713,6 +713,7 @@ ensemble()
 	"$KAVKA_BIN" profile set prod protect=confirm
 	refused 'add --yes' kafka-topics --zookeeper "$ZK" --delete --topic t
 	stop 0
+	refused 'add --yes' kafka-topics --zookeeper "$ZK" --delete --topic t
 	for address in "$BROKER" "127.0.0.1:${PORTS[1]}" "$ZK"; do
 		"$KAVKA_BIN" profile set prod "bootstrap.servers=$address" protect=read-only \
 			protect.cluster.id=none
