@@ -274,6 +274,29 @@ static void add_configs(struct arena *a, struct znode *root, const struct image 
 		add_scram(a, users, s);
 }
 
+/* ---- /kafka-acl ----------------------------------------------------------------------------- */
+
+/* Appends the entry to those of its resource. */
+static void add_acl(struct arena *a, struct znode *root, const struct acl *acl)
+{
+	char type[ACL_WORD_MAX], permission[ACL_WORD_MAX], operation[ACL_WORD_MAX];
+	const char *path = arena_printf(
+		a, "%s/%s",
+		acl->pattern_type == ACL_PREFIXED ? "kafka-acl-extended/prefixed" : "kafka-acl",
+		acl_word(acl_resource_name(acl->resource_type), type));
+	struct znode *node = entity_make(a, znode_make(a, root, path), acl->name);
+	const char *old = node->data ? node->data : "{\"version\":1,\"acls\":[]}";
+	int len = (int)(strlen(old) - strlen("]}"));
+
+	node->data = arena_printf(a,
+				  "%.*s%s{\"principal\":%s,\"permissionType\":\"%s\","
+				  "\"operation\":\"%s\",\"host\":%s}]}",
+				  len, old, node->data ? "," : "", quoted(a, acl->principal),
+				  acl_word(acl_permission_name(acl->permission), permission),
+				  acl_word(acl_operation_name(acl->operation), operation),
+				  quoted(a, acl->host));
+}
+
 const struct znode *znodes_build(const struct zookeeper_session *z, struct arena *arena)
 {
 	const char *chroot = zookeeper_cluster_chroot(z);
@@ -290,5 +313,8 @@ const struct znode *znodes_build(const struct zookeeper_session *z, struct arena
 		arena_printf(arena, "%d", z->leader_epoch);
 	add_brokers(arena, root, z);
 	add_configs(arena, root, z->image);
+	for (const struct image_acl *acl = image_acl_next(z->image, NULL); acl;
+	     acl = image_acl_next(z->image, acl))
+		add_acl(arena, root, &acl->acl);
 	return znode_find(top, z->chroot);
 }

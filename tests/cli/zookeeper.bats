@@ -725,6 +725,18 @@ ensemble()
 	out ''
 }
 
+@test "zookeeper: the shell shows ACLs by resource" {
+	local add=(kafka-acls --authorizer-properties "zookeeper.connect=$ZK" --add)
+	local entry='{"principal":"User:a","permissionType":"Deny","operation":"Read","host":"*"}'
+
+	start zk
+	ready zk
+	"${add[@]}" --deny-principal User:a --operation Read --group g --resource-pattern-type prefixed
+	"${add[@]}" --allow-principal User:a --producer --topic t
+	[ "$(shell get /kafka-acl-extended/prefixed/Group/g)" = "{\"version\":1,\"acls\":[$entry]}" ]
+	[ "$(shell get /kafka-acl/Topic/t | jq '.acls | length')" = 3 ]
+}
+
 @test "zookeeper: after all log.dirs were emptied, a consumer names the offline partitions" {
 	broker_file 0
 	broker_file 1
