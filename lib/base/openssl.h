@@ -28,6 +28,7 @@
 	X(BIO_s_mem) X(BIO_set_data) X(BIO_set_flags) X(BIO_set_init) X(BIO_test_flags) \
 	X(BIO_write) X(CRYPTO_memcmp) X(ERR_clear_error) X(ERR_get_error) X(ERR_peek_error) \
 	X(ERR_reason_error_string) X(EVP_DecodeBlock) X(EVP_Digest) X(EVP_EncodeBlock) \
+	X(EVP_PKEY_is_a) \
 	X(EVP_MD_get_size) X(EVP_PKEY_free) X(EVP_md5) X(EVP_sha256) X(EVP_sha512) \
 	X(EVP_get_digestbyname) \
 	X(GENERAL_NAMES_free) X(HMAC) X(OBJ_obj2nid) X(OBJ_obj2txt) X(OPENSSL_sk_num) \
@@ -131,6 +132,7 @@ const struct openssl *openssl_get(void);
 #define EVP_EncodeBlock (openssl_get()->EVP_EncodeBlock)
 #define EVP_MD_get_size (openssl_get()->EVP_MD_get_size)
 #define EVP_PKEY_free (openssl_get()->EVP_PKEY_free)
+#define EVP_PKEY_is_a (openssl_get()->EVP_PKEY_is_a)
 #define EVP_get_digestbyname (openssl_get()->EVP_get_digestbyname)
 #define EVP_md5 (openssl_get()->EVP_md5)
 #define EVP_sha256 (openssl_get()->EVP_sha256)

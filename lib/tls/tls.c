@@ -243,6 +243,9 @@ static int context_keys(struct tls_context *ctx, const struct tls_options *o, st
 				    : 0;
 	if (!SSL_CTX_use_cert_and_key(ctx->ssl_ctx, first->cert, first->key, key_chain(first), 1))
 		return tls_error(err, E_INVALID, "ssl.keystore: key and certificate");
+	if (o->is_server && EVP_PKEY_is_a(first->key, "DSA"))
+		say_warn("ssl.keystore: no client can connect to a listener with a DSA key, the "
+			 "default of older keytools (create the key with -keyalg RSA)");
 	if (!o->is_server && store->key_count > 1)
 		SSL_CTX_set_cert_cb(ctx->ssl_ctx, context_choose_key, store);
 	return 0;

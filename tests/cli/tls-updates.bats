@@ -109,6 +109,14 @@ unfencings()
 		grep -c '"fenced":-1'
 }
 
+@test "tls: a listener with a DSA key causes a warning" {
+	openssl dsaparam -out parameters 2048 2>/dev/null
+	openssl req -x509 -newkey dsa:parameters -nodes -subj /CN=server -keyout key -out server.crt
+	cat key server.crt >server.pem
+	start
+	grep 'WARN.*DSA key.*-keyalg RSA' err
+}
+
 @test "tls: a new certificate keeps its subject and its alternative names" {
 	certificate renamed /CN=other DNS:a
 	certificate fewer /CN=server DNS:b
