@@ -94,13 +94,18 @@ void daemon_detach(void)
 	daemon_parent_fd = -1;
 }
 
+void daemon_report(const struct err *err)
+{
+	if (daemon_parent_fd >= 0)
+		(void)!write(daemon_parent_fd, err, sizeof(*err));
+	daemon_detach();
+}
+
 int daemon_failure(const struct run *run, const struct err *err)
 {
 	int status = help_failure(run, err);
 
-	if (daemon_parent_fd >= 0)
-		(void)!write(daemon_parent_fd, err, sizeof(*err));
-	daemon_detach();
+	daemon_report(err);
 	return status;
 }
 

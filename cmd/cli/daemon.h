@@ -8,14 +8,17 @@
 #include "cmd/cli/command.h"
 
 /* Forks, before any thread is started. The child leaves the terminal and appends its output to
- * `name`.out. The parent exits when the child calls one of the next two functions, or exits. */
+ * `name`.out. The parent exits when the child calls one of the next three functions, or exits. */
 MUST_USE int daemon_start(struct run *run, const char *name, struct err *err);
 
 /* Lets the parent, if one is waiting, exit with 0. Call it before any unbounded wait. */
 void daemon_detach(void);
 
-/* help_failure(), which a waiting parent prints too. Under Apache's names the parent still exits
- * with 0, as their scripts do. */
+/* Lets a waiting parent print the failure. Under Apache's names it still exits with 0, as their
+ * scripts do. */
+void daemon_report(const struct err *err);
+
+/* help_failure(), then daemon_report(). */
 int daemon_failure(const struct run *run, const struct err *err);
 
 /* Under Apache's name with $LOG_DIR or in an unpacked archive, also appends the log lines to

@@ -123,6 +123,15 @@ make_certificate()
 	wait_for 60 grep -q 'Kafka Connect started' out/connectStandalone.out
 }
 
+@test "standalone: -daemon prints a refused start, and an agent causes a warning" {
+	worker_file
+	echo "listeners=$CONNECT" >>worker.properties
+	LOG_DIR=out KAFKA_OPTS=-javaagent:jmx.jar=7071:rules.yml \
+		run -0 --separate-stderr connect-standalone -daemon worker.properties 3>&-
+	err_has 'listener http://127.0.0.1:'
+	grep 'WARN.*jmx.jar in KAFKA_OPTS has no effect' out/connectStandalone.out
+}
+
 @test "distributed: -daemon does not detach with an invalid config" {
 	worker_file
 	run -2 --separate-stderr connect-distributed -daemon worker.properties 3>&-

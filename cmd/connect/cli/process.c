@@ -6,6 +6,7 @@
 #include "cmd/cli/signals.h"
 
 #include "base/clock.h"
+#include "base/java_property.h"
 #include "base/os/fd.h"
 #include "base/say.h"
 #include "cmd/connect/herder/herder.h"
@@ -31,6 +32,14 @@ static void process_wake(void)
 	(void)!write(process.changed[1], "", 1);
 }
 
+static void process_warn_of_agents(struct arena *arena)
+{
+	for (const struct java_property *p = java_properties(arena); p; p = p->next)
+		if (strncmp(p->name, JAVA_AGENT, strlen(JAVA_AGENT)) == 0)
+			say_warn("%s in %s has no effect: the REST API serves Prometheus metrics",
+				 p->name, p->variable);
+}
+
 int process_start(struct run *run, const struct process_args *args, const char *name,
 		  struct err *err)
 {
@@ -43,10 +52,10 @@ int process_start(struct run *run, const struct process_args *args, const char *
 	rc = args->daemon ? daemon_start(run, name, err) : 0;
 	if (rc < 0)
 		return rc;
-	daemon_detach();
 	say_setup(&(struct say_options){.level = SAY_INFO,
 					.json = strcmp(args->log_format, "json") == 0});
 	daemon_copy_log(run, "connect");
+	process_warn_of_agents(&run->arena);
 	if (os_pipe(process.changed, O_NONBLOCK) < 0)
 		return err_sys(err, -errno, "cannot create a pipe");
 	signals_catch(process_wake);
@@ -73,6 +82,7 @@ bool process_is_stopping(void)
 
 int process_await_ready(unsigned count, struct err *err)
 {
+	daemon_detach();
 	while (!process_is_stopping() && process.ready_count < count) {
 		struct pollfd changed = {.fd = process.changed[0], .events = POLLIN};
 		char wakeups[64];
@@ -112,6 +122,8 @@ int process_exit_code(const struct run *run, int rc, int apache_code, const stru
 
 	int code = process_report(run, rc, apache_code, err);
 
+	if (code != EXIT_OK)
+		daemon_report(err);
 	if (herder_has_left_threads())
 		_exit(code);
 	return code;
