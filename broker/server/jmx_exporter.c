@@ -11,6 +11,7 @@
 
 #define SAY_PLACE "broker/http"
 
+#define JMX_REMOTE "com.sun.management.jmxremote."
 #define EXPORTER_FILE_BYTES_MAX (4 << 20)
 
 struct exporter {
@@ -113,26 +114,61 @@ static const char *exporter_listen(struct host_port address, const struct config
 	return host_port_text(arena, address);
 }
 
-static void jmx_warn_of_port(struct arena *arena)
+/* Returns why the node takes no port from the JVM's options, or NULL. */
+static const char *node_check(const struct config *config, const struct server_options *options,
+			      struct arena *arena)
+{
+	if (str_is(str_of(java_property("kavka.jmx.exporter", arena)), "false"))
+		return "kavka.jmx.exporter is false";
+	if (options->is_translated && !config_is_broker(config))
+		return "there are no ZooKeeper metrics";
+	return options->metrics_listen ? "--metrics overrides it" : NULL;
+}
+
+static bool jmx_is_secured(struct arena *arena)
+{
+	static const char *const names[] = {JMX_REMOTE "authenticate", JMX_REMOTE "ssl",
+					    JMX_REMOTE "password.file"};
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		const char *value = java_property(names[i], arena);
+
+		if (value && strcasecmp(value, "false") != 0)
+			return true;
+	}
+	return false;
+}
+
+/* Only kafka-jmx expects HTTP on the JMX port, so it is limited to loopback. `why`, unless it is
+ * NULL, keeps the port closed. */
+static const char *jmx_listen(const char *why, struct arena *arena)
 {
 	const char *name = "JMX_PORT", *port = getenv(name);
 
 	if (!port || !*port) {
-		name = "com.sun.management.jmxremote.port";
+		name = JMX_REMOTE "port";
 		port = java_property(name, arena);
 	}
-	if (port)
-		say_warn("%s has no effect: kafka-jmx and Prometheus read the port of "
-			 "kafka-server-start FILE --metrics %s",
-			 name, port);
+	if (!port)
+		return NULL;
+	if (!why && jmx_is_secured(arena))
+		why = "the JMX options ask for TLS or a password; --metrics serves without them";
+	if (why) {
+		say_warn("%s has no effect: %s", name, why);
+		return NULL;
+	}
+	say_warn("%s: the JMX protocol is not supported: use kafka-jmx or Prometheus on this "
+		 "machine, or --metrics 0.0.0.0:%s for others",
+		 name, port);
+	return arena_printf(arena, "127.0.0.1:%s", port);
 }
 
 const char *jmx_exporter_address(const struct config *config, const struct server_options *options,
 				 struct arena *arena)
 {
+	const char *refusal = node_check(config, options, arena);
 	const char *listen = NULL;
 
-	jmx_warn_of_port(arena);
 	for (const struct java_property *p = java_properties(arena); p; p = p->next) {
 		struct exporter exporter;
 		const char *why;
@@ -141,21 +177,21 @@ const char *jmx_exporter_address(const struct config *config, const struct serve
 			continue;
 		if (!exporter_parse(p, arena, &exporter))
 			why = "only the JMX exporter with [HOST:]PORT:FILE is supported";
-		else if (str_is(str_of(java_property("kavka.jmx.exporter", arena)), "false"))
-			why = "kavka.jmx.exporter is false";
-		else if (options->is_translated && !config_is_broker(config))
-			why = "there are no ZooKeeper metrics";
-		else if (options->metrics_listen)
-			why = "--metrics overrides it";
-		else if (listen)
-			why = "an earlier agent overrides it";
+		else if (refusal)
+			why = refusal;
 		else
 			why = exporter_check_file(exporter.file, arena);
 
-		if (why)
+		if (why) {
 			say_warn("%s in %s has no effect: %s", p->name, p->variable, why);
-		else
-			listen = exporter_listen(exporter.address, config, arena);
+			continue;
+		}
+		listen = exporter_listen(exporter.address, config, arena);
+		refusal = arena_printf(arena, "kafka-jmx and Prometheus read the agent's port, %u",
+				       exporter.address.port);
 	}
-	return listen;
+
+	const char *jmx = jmx_listen(refusal, arena);
+
+	return listen ? listen : jmx;
 }

@@ -7,8 +7,8 @@
 #include "config/config.h"
 #include "server/server.h"
 
-/* The HOST:PORT on which to replace the exporter, in `arena`, or NULL. Warns of every agent that
- * has no effect, and of a JMX port. */
+/* The HOST:PORT on which to replace the exporter or else the JMX port, in `arena`, or NULL. Warns
+ * of every agent that has no effect, and of a JMX port. */
 const char *jmx_exporter_address(const struct config *config, const struct server_options *options,
 				 struct arena *arena);
 

@@ -136,7 +136,7 @@ static int metrics_server_open(struct server *server, const char *listen, bool i
 		return err_add(err, rc, "%s%s", is_agent ? "" : "--metrics ", listen);
 	}
 	say_info("metrics on http://%s/metrics%s", http_server_address(m->http),
-		 is_agent ? ", in place of the JMX exporter agent" : "");
+		 is_agent ? ", in place of the JMX exporter or JMX" : "");
 	server->metrics_server = m;
 	return 0;
 }
@@ -151,7 +151,7 @@ int metrics_server_start(struct server *server, const struct server_options *opt
 		return metrics_server_open(server, options->metrics_listen, false, err);
 	/* Several brokers are often started with the same exported variable. */
 	if (listen && metrics_server_open(server, listen, true, &why) < 0)
-		say_warn("the JMX exporter agent has no effect: %s", err_message(&why));
+		say_warn("the JMX port or exporter agent has no effect: %s", err_message(&why));
 	return 0;
 }
 

@@ -104,9 +104,14 @@ jmx()
 	out_has OfflinePartitionsCount:Value=0
 }
 
-@test "JMX_PORT: opens no port, and the broker and the tool name --metrics" {
+@test "JMX_PORT: serves kafka-jmx on loopback, unless JMX is to have a password" {
 	JMX_PORT=$PORT start_broker
-	[ "$(grep -c "JMX_PORT.*--metrics $PORT" log)" -eq 1 ]
+	[ "$(grep -c 'JMX_PORT.*use kafka-jmx' log)" -eq 1 ]
+	grep "metrics on http://127.0.0.1:$PORT/" log
+	jmx --object-name "$MESSAGES" --attributes Count --one-time
+
+	JMX_PORT=$PORT KAFKA_JMX_OPTS=-Dcom.sun.management.jmxremote.authenticate=true start_broker
+	grep 'JMX_PORT has no effect' log
 	run -3 "$KAVKA_BIN" jmx --jmx-url "127.0.0.1:$PORT"
 	out_has "--metrics $PORT"
 }
