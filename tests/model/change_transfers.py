@@ -66,7 +66,7 @@ class Job:
         self.writing = ["--no-transactions"] * (rng.random() < 0.2)
         self.seen = set()  # the records that were in the source during a run
         self.missed = set()  # those that were deleted before one could see them
-        self.ends = None  # of the partitions at the last run
+        self.ends = None  # of the partitions at the last run that made progress
         self.suspects = set()  # the topics of which a run has cause to report a difference
         self.unverified = set()  # rewritten, and reported as unverified or incomplete
         self.messages = {}  # of the target, by source topic
@@ -165,14 +165,15 @@ class Job:
             if has_gap or topic.is_rewritten:
                 self.suspects.add(topic.name)
             row = topic_rows(c.result.rows).get(topic.name, {})
-            if topic.is_rewritten and (row.get("unverified") or (has_gap and c.result.status)):
+            is_reported = c.result.status != 0 and c.result.mentions(topic.name)
+            if topic.is_rewritten and (is_reported or row.get("unverified")):
                 self.unverified.add(topic.name)
             if missed and has_gap:
-                expect("report of deleted records",
-                       c.result.status != 0 and c.result.mentions(topic.name), True)
+                expect("report of deleted records", is_reported, True)
             self.missed |= missed
             self.seen.update(topic.read(read_committed=True))
-        self.ends = {key: p.end for key, p in self.history.partitions.items()}
+        if c.result.status in (0, EXIT_PARTIAL):
+            self.ends = {key: p.end for key, p in self.history.partitions.items()}
 
     def expect_report(self, c):
         """A status other than 0 has a cause, which the output names."""
