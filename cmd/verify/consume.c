@@ -175,17 +175,13 @@ static bool is_finished(const struct consuming *c)
 	return c->args->max_messages >= 0 && c->consumed_count >= c->args->max_messages;
 }
 
-/* The batch goes into the round's summary, as far as the limit allows. */
-static void consume_batch(struct consuming *c, const struct consumer_batch *batch)
+/* The batch has one record. As in Java, records beyond --max-messages are only counted. */
+static void consume_record(struct consuming *c, const struct consumer_batch *batch)
 {
-	int64_t max = c->args->max_messages;
-	size_t count = batch->count;
 	struct summary *s = NULL;
 
-	c->polled_count += (int64_t)count;
-	if (max >= 0)
-		count = (size_t)MIN((int64_t)count, max - c->consumed_count);
-	if (count == 0)
+	c->polled_count++;
+	if (is_finished(c))
 		return;
 	for (size_t i = 0; i < c->summary_count && !s; i++) {
 		if (c->summaries[i].partition == batch->partition)
@@ -196,11 +192,11 @@ static void consume_batch(struct consuming *c, const struct consumer_batch *batc
 		*s = (struct summary){.partition = batch->partition,
 				      .first_offset = batch->records[0].offset};
 	}
-	s->count += (int64_t)count;
-	s->last_offset = batch->records[count - 1].offset;
-	c->consumed_count += (int64_t)count;
-	for (size_t i = 0; c->args->is_verbose && i < count; i++)
-		event_record(batch, &batch->records[i]);
+	s->count++;
+	s->last_offset = batch->records[0].offset;
+	c->consumed_count++;
+	if (c->args->is_verbose)
+		event_record(batch, &batch->records[0]);
 }
 
 static void tell_consumed(const struct consuming *c)
@@ -259,7 +255,8 @@ static void consume_commit(struct consuming *c)
 	event_close(&j);
 }
 
-/* One poll of Java's consumer: what has arrived of all partitions. 0 or an error. */
+/* One poll of Java's consumer: what has arrived of all partitions. Records are taken one at a time,
+ * so that the round ends exactly at max.poll.records. 0 or an error. */
 static int consume_round(struct consuming *c, struct err *err)
 {
 	struct consumer_batch batch;
@@ -267,13 +264,13 @@ static int consume_round(struct consuming *c, struct err *err)
 
 	while (rc > 0) {
 		/* Records that follow a group event belong to the next round. */
-		if (c->event_count > 0 && batch.count > 0) {
+		if (c->event_count > 0) {
 			consumer_rewind(c->consumer, batch.topic, batch.partition,
 					batch.records[0].offset);
 			break;
 		}
-		consume_batch(c, &batch);
-		if (is_finished(c) || c->polled_count >= c->poll_records_max ||
+		consume_record(c, &batch);
+		if (c->polled_count >= c->poll_records_max ||
 		    c->summary_count == POLL_PARTITIONS_MAX)
 			break;
 		rc = consumer_poll(c->consumer, 0, &batch, err);
@@ -347,7 +344,8 @@ static int consume_open(struct consuming *c, struct err *err)
 					   .lost = consume_revoked,
 					   .reports_empty_assignments = true,
 					   .delays_rebalance = consume_delays_rebalance,
-					   .ctx = c};
+					   .ctx = c,
+					   .records_max = 1};
 	struct client_config *config = connect_config(&c->args->cluster, CLIENT_CONSUMER, err);
 	int rc;
 
@@ -359,7 +357,6 @@ static int consume_open(struct consuming *c, struct err *err)
 		return rc;
 	}
 	c->poll_records_max = client_config_int(config, CC_MAX_POLL_RECORDS);
-	options.records_max = (size_t)c->poll_records_max;
 	rc = connect_open(&c->connection, config, "consumer-1", err);
 	if (rc < 0)
 		return rc;

@@ -145,6 +145,17 @@ start_member()
 	[ "$(jq -s 'map(.count) | max' events.?)" = 1 ]
 }
 
+@test "verify: max.poll.records limits the records of all partitions together" {
+	topics --create --topic "$T-3" --partitions 3
+	for partition in 0 1 2; do
+		seq 3 | "$KAVKA_BIN" producer -b "$BROKER" "$T-3" --partition "$partition"
+	done
+	echo max.poll.records=4 >config
+	timeout 120 kafka-verifiable-consumer --bootstrap-server "$BROKER" --topic "$T-3" \
+		--group-id "$T" --max-messages 9 --command-config config >events
+	jq -es 'map(.count) | max <= 4 and add == 9' events
+}
+
 @test "verify: --close-timeout ends a consumer whose broker does not respond" {
 	improvement # the option is new in Kafka 4.4
 	local address status=0
