@@ -5,17 +5,22 @@
 #define BLANKS " \t\n"
 #define CONTINUATION "\\\n"
 
-/* Also skips comments. `at` is not inside a word. */
-static const char *skip_blanks(const char *at)
+/* Advances w->end, which is not inside a word, over blanks and comments. */
+static void shell_words_skip(struct shell_words *w)
 {
 	for (;;) {
-		at += strspn(at, BLANKS);
-		if (*at == '#')
-			at += strcspn(at, "\n");
-		else if (strncmp(at, CONTINUATION, 2) == 0)
-			at += 2;
-		else
-			return at;
+		size_t len = strspn(w->end, BLANKS);
+
+		if (*w->end == '#') {
+			len = strcspn(w->end, "\n");
+			w->has_comment = true;
+		} else if (strncmp(w->end, CONTINUATION, 2) == 0) {
+			len = 2;
+		}
+		if (len == 0)
+			return;
+		w->end += len;
+		w->current = w->end;
 	}
 }
 
@@ -63,12 +68,12 @@ struct shell_words shell_words_split(struct arena *arena, const char *text)
 	struct shell_words w = {.items = arena_array(arena, strlen(text) / 2 + 2, sizeof(char *))};
 	char *to = arena_alloc(arena, strlen(text) + 1);
 
-	w.current = w.end = skip_blanks(text);
+	w.current = w.end = text;
+	shell_words_skip(&w);
 	while (*w.end && !strchr("|&", *w.end)) {
 		w.items[w.count++] = to;
 		to += shell_words_read(&w, to) + 1;
-		if (skip_blanks(w.end) != w.end)
-			w.current = w.end = skip_blanks(w.end);
+		shell_words_skip(&w);
 	}
 	return w;
 }

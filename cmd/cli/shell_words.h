@@ -14,6 +14,7 @@ struct shell_words {
 	const char *current; /* in the text: the start of the word that touches `end`, else `end` */
 	char special;        /* the start of the first substitution or other operator; 0: none */
 	char open_quote;     /* the quote or backslash that the text ends in; 0: none */
+	bool has_comment;
 };
 
 /* Gives the words of the first command of `text`, in `arena`. */

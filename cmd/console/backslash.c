@@ -98,6 +98,9 @@ int backslash_run(struct console *c, const char *line, struct err *err)
 	} else if (*words.end) {
 		return err_set(err, E_USAGE, "'%c' must be quoted: the console is not a shell",
 			       *words.end);
+	} else if (row && words.has_comment) {
+		/* Without its operand, `\tombstone #42` would delete the current key. */
+		return err_set(err, E_USAGE, "'#' must be quoted at the start of an argument");
 	}
 	if (!row && external_is_offered(command_find(name)))
 		return external_run(c, &words, err);

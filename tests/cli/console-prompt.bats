@@ -145,6 +145,7 @@ pastes()
 	enter '\headers x=1 y=$2'
 	enter tea 0@0
 	enter '\edit' 0@1
+	enter '\tombstone #42' 'must be quoted'
 	enter '\headers'
 	enter '\delimiter :'
 	enter c:d:e 0@2
