@@ -142,7 +142,7 @@ static void jq_program_warn(const char *text)
 
 static bool jq_program_compile(struct jq_program *p)
 {
-	/* libjq includes ~/.jq. Without HOME, jq 1.7 would find it through the user database. */
+	/* libjq includes ~/.jq. Without HOME, jq 1.8 would find it through the user database. */
 	static char home[] = "HOME=/dev/null", *sandbox_environ[] = {home, NULL};
 	const char *text = arena_printf(&p->arena, "%s%s", jq_prelude, p->options.expression);
 	char **own_environ = environ;
