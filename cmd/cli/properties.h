@@ -7,5 +7,7 @@
 
 /* Appends "key = value" without a newline, escaped so that props_parse() reads the same back. */
 void properties_write(struct out *text, const char *key, const char *value);
+/* Initializes `text` to a whole file and a NUL. It fails if props_read() would refuse its size. */
+void properties_format(struct out *text, const struct props *props);
 
 #endif

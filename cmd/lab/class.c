@@ -139,6 +139,18 @@ static const char *student_prefix(struct arena *a, const struct student *student
  * the next, so that namesakes do not swap their grades when the order changes. */
 enum match_rule { MATCH_NAME_AND_IDS, MATCH_NAME, MATCH_LEGACY_NAME, MATCH_IDS, MATCH_RULE_COUNT };
 
+static bool names_share_word(const char *name, const char *other)
+{
+	while (*name) {
+		size_t len = strcspn(name, " ");
+
+		if (word_in(other, name, len))
+			return true;
+		name += len + strspn(name + len, " ");
+	}
+	return false;
+}
+
 /* Marks and returns the student of that row, among those whom no other row has matched, or NULL. */
 static struct student *roster_match(struct roster *roster, struct props *stored,
 				    const struct class_names *names, unsigned row,
@@ -146,11 +158,14 @@ static struct student *roster_match(struct roster *roster, struct props *stored,
 {
 	const char *name = rule == MATCH_LEGACY_NAME ? names->legacy_items[row] : names->items[row];
 	const struct class_ids ids = names->ids[row];
-	const char *owner = class_ids_owner(stored, ids);
+	bool is_email;
+	const char *owner = class_ids_owner(stored, ids, &is_email);
 
 	for (unsigned i = 0; name && i < roster->count; i++) {
 		struct student *student = &roster->students[i];
-		const bool is_owner = owner && strcmp(student->user, owner) == 0;
+		/* An id alone may be that of a seat or a team, or a placeholder. */
+		const bool is_owner = owner && strcmp(student->user, owner) == 0 &&
+				      (is_email || names_share_word(name, student->name));
 
 		if (student->is_listed || (rule != MATCH_IDS && strcmp(student->name, name) != 0))
 			continue;

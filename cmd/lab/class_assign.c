@@ -39,23 +39,12 @@ static bool name_is_valid(const char *name)
 /* ---- The local copy ---------------------------------------------------------------------------
  */
 
-/* Appends the contents of the file to `text`, which fails if they are too large for it. */
-static void copy_format(struct out *text, const struct props *assignments)
-{
-	out_init(text, PROPS_FILE_BYTES_MAX);
-	for (size_t i = 0; i < assignments->count; i++) {
-		properties_write(text, assignments->items[i].key, assignments->items[i].value);
-		out_byte(text, '\n');
-	}
-	out_byte(text, '\0');
-}
-
 static int copy_save(const struct lab *lab, const struct props *assignments, struct err *err)
 {
 	struct out text;
 	int rc;
 
-	copy_format(&text, assignments);
+	properties_format(&text, assignments);
 	if (text.failed)
 		rc = err_set(err, E_TOO_LARGE, "the assigned lessons are too large");
 	else
@@ -229,11 +218,10 @@ static int topic_write(const struct lab *lab, const char *name, const char *text
 /* ---- assign -----------------------------------------------------------------------------------
  */
 
-/* The file's name without directory and extension. */
-static int assign_name(const struct lab *lab, const char *path, const char **out, struct err *err)
+const char *class_assigned_name(struct arena *a, const char *path)
 {
 	const char *slash = strrchr(path, '/');
-	char *name = arena_strdup(lab->arena, slash ? slash + 1 : path);
+	char *name = arena_strdup(a, slash ? slash + 1 : path);
 	char *dot = strrchr(name, '.');
 
 	if (dot)
@@ -241,7 +229,11 @@ static int assign_name(const struct lab *lab, const char *path, const char **out
 	for (char *at = name; *at; at++)
 		if (strchr(" _.", *at))
 			*at = '-';
-	*out = name;
+	return name;
+}
+
+static int assign_check_name(const struct lab *lab, const char *name, struct err *err)
+{
 	if (!name_is_valid(name))
 		return err_set(err, E_USAGE,
 			       "invalid lesson name '%s': rename the file to at most %d ASCII "
@@ -263,7 +255,7 @@ static int assign_check_room(const struct lab *lab, const char *name, const char
 
 	classroom_assignments(lab, &assignments);
 	props_set(&assignments, name, text);
-	copy_format(&copy, &assignments);
+	properties_format(&copy, &assignments);
 	fits = !copy.failed && assignments.count <= ASSIGNMENTS_MAX;
 	out_fini(&copy);
 	props_fini(&assignments);
@@ -292,7 +284,7 @@ static void assign_note_obstacles(const struct run *run, const struct lab *lab,
 static int assign_publish(struct run *run, const struct lab *lab, const char *path,
 			  const char *student, struct err *err)
 {
-	const char *name, *text;
+	const char *name = class_assigned_name(lab->arena, path), *text;
 	struct lesson lesson;
 	struct err why = {0};
 	bool is_update;
@@ -306,7 +298,7 @@ static int assign_publish(struct run *run, const struct lab *lab, const char *pa
 	text = arena_strndup(lab->arena, contents, len);
 	free(contents);
 	if (rc == 0)
-		rc = assign_name(lab, path, &name, err);
+		rc = assign_check_name(lab, name, err);
 	if (rc == 0)
 		rc = assign_check_room(lab, name, text, err);
 	if (rc != 0)

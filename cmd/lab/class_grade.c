@@ -40,6 +40,7 @@ struct grade {
 /* How a lesson is graded. It is the same for all students. */
 struct rubric {
 	const char *lesson;
+	const char *operand; /* its name, number or path, as given */
 	unsigned step_count, graded_count;
 	bool is_single_step; /* --step, which judges only the present state */
 	bool is_graded[LESSON_STEPS_MAX];
@@ -123,6 +124,7 @@ static int rubric_make(struct rubric *out, const struct lab *lab, const char *na
 			       (long long)only_step, lesson.step_count);
 	*out = (struct rubric){
 		.lesson = lesson.name,
+		.operand = name,
 		.step_count = lesson.step_count,
 		.is_single_step = only_step > 0,
 	};
@@ -254,14 +256,14 @@ static int grade_steps(struct grade *grade, struct arena *a, const struct rubric
 	int rc = 0;
 
 	for (unsigned i = 0; i < rubric->step_count && rc == 0; i++) {
-		const struct lesson_step *step = &lesson->steps[i];
+		const char *record = class_record_name(view->arena, lesson, i);
 		const char **passed_at = &grade->passed_at[i];
 
 		grade->messages[i] = rubric->exemptions[i];
-		rc = class_record_read(view, rubric->lesson, step, passed_at, err);
+		rc = class_record_read(view, record, passed_at, err);
 		if (rc == 0 && rubric->is_graded[i]) {
 			if (grade_step(grade, a, rubric, lesson, view, i, previous) && !*passed_at)
-				rc = class_record_write(view, rubric->lesson, step, passed_at, err);
+				rc = class_record_write(view, record, passed_at, err);
 			previous = i + 1;
 		}
 		if (*passed_at)
@@ -285,7 +287,7 @@ static int grade_student(struct grade *out, const struct lab *lab, const struct 
 	};
 	arena_init(&scratch);
 	teachers.arena = &scratch;
-	rc = lesson_read(&lesson, &teachers, rubric->lesson, student->user, err);
+	rc = lesson_read(&lesson, &teachers, rubric->operand, student->user, err);
 	if (rc == 0)
 		rc = view_open(&view, &scratch, &teachers, student, err);
 	if (rc == 0)

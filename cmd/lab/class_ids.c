@@ -4,8 +4,6 @@
 #include "cmd/lab/class_int.h"
 #include "cmd/lab/secure.h"
 
-#include "base/limits.h"
-
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -27,12 +25,7 @@ int class_ids_save(const struct props *stored, const struct lab *lab, struct err
 	struct out text;
 	int rc;
 
-	out_init(&text, PROPS_FILE_BYTES_MAX);
-	for (size_t i = 0; i < stored->count; i++) {
-		properties_write(&text, stored->items[i].key, stored->items[i].value);
-		out_byte(&text, '\n');
-	}
-	out_byte(&text, '\0');
+	properties_format(&text, stored);
 	if (text.failed)
 		rc = err_set(err, E_TOO_LARGE, "the students' ids are too large");
 	else
@@ -77,8 +70,11 @@ static bool id_is_personal(const struct class_id *id)
 	       !word_in("Section section id id2", id->title, strlen(id->title));
 }
 
-const char *class_ids_owner(struct props *stored, struct class_ids ids)
+const char *class_ids_owner(struct props *stored, struct class_ids ids, bool *is_email)
 {
+	const char *owner = NULL;
+
+	*is_email = false;
 	for (unsigned i = 0; i < ids.count; i++) {
 		const struct class_id *id = &ids.items[i];
 		const char *key = NULL;
@@ -93,10 +89,12 @@ const char *class_ids_owner(struct props *stored, struct class_ids ids)
 				count++;
 			}
 		}
-		if (count == 1 && id_is_personal(id))
-			return arena_strndup(&stored->arena, key, strcspn(key, "."));
+		if (count == 1 && id_is_personal(id) && (!owner || strchr(id->value, '@'))) {
+			owner = arena_strndup(&stored->arena, key, strcspn(key, "."));
+			*is_email = strchr(id->value, '@') != NULL;
+		}
 	}
-	return NULL;
+	return owner;
 }
 
 bool class_ids_conflict(struct props *stored, const char *user, struct class_ids ids)

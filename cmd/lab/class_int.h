@@ -41,7 +41,7 @@
 #define CLASS_ADMIN_TIMEOUT_MS 30000
 
 struct acl;
-struct lesson_step;
+struct lesson;
 
 /* A cell of a class list by which another system identifies the student. */
 struct class_id {
@@ -94,8 +94,9 @@ MUST_USE int class_ids_load(struct props *stored, const struct lab *lab, struct 
 MUST_USE int class_ids_save(const struct props *stored, const struct lab *lab, struct err *err);
 /* Whether one of `ids` is stored for the user, and none contradicts a stored one. */
 bool class_ids_match(struct props *stored, const char *user, struct class_ids ids);
-/* The user who alone has one of `ids`, or NULL. Row numbers and sections do not count. */
-const char *class_ids_owner(struct props *stored, struct class_ids ids);
+/* The user who alone has one of `ids`, or NULL. Row numbers and sections do not count.
+ * `is_email`: it is an email address. */
+const char *class_ids_owner(struct props *stored, struct class_ids ids, bool *is_email);
 /* Whether `ids` are another person's: several differ from the user's. One may be a correction. */
 bool class_ids_conflict(struct props *stored, const char *user, struct class_ids ids);
 /* Notes each value that replaces another. An empty one replaces none. */
@@ -107,14 +108,14 @@ bool class_ids_have(struct class_ids ids, const char *title);
 
 /* ---- class_record.c ---- */
 
+/* The file for the pass of a step (from 0): the same for an assigned lesson and for its file. */
+const char *class_record_name(struct arena *a, const struct lesson *lesson, unsigned step);
 /* When the step was first seen passed, in ISO 8601, or NULL. `view` is the teacher's view of a
  * student, whose arena gets the result. */
-MUST_USE int class_record_read(const struct lab *view, const char *lesson,
-			       const struct lesson_step *step, const char **passed_at,
+MUST_USE int class_record_read(const struct lab *view, const char *name, const char **passed_at,
 			       struct err *err);
 /* Records that it passes now. */
-MUST_USE int class_record_write(const struct lab *view, const char *lesson,
-				const struct lesson_step *step, const char **passed_at,
+MUST_USE int class_record_write(const struct lab *view, const char *name, const char **passed_at,
 				struct err *err);
 /* Gives each node whose config file sets no retention time one of a year, from its next start. */
 MUST_USE int class_record_set_retention(const struct lab *lab, struct err *err);
@@ -178,6 +179,8 @@ void class_limits_warn(const struct run *run, const struct lab *lab);
 
 /* ---- class_assign.c ---- */
 
+/* The name under which a file is assigned: its own, without directory and extension. */
+const char *class_assigned_name(struct arena *a, const char *path);
 /* Replaces the local copy of the assigned lessons with those in the cluster. */
 MUST_USE int class_assigned_fetch(const struct lab *lab, int64_t timeout_ms, struct err *err);
 /* From the local copy: the names in order, and the text of a lesson (NULL: it is not assigned). */

@@ -2,7 +2,7 @@
  *
  * Each passed step is a file in the teacher's directory, so concurrent runs lose none.
  * A step is identified by its lesson and its checks: rewording or moving it keeps the passes, and
- * correcting a check discards them. */
+ * correcting a check discards them. Steps with the same checks are numbered. */
 #include "cmd/lab/class_int.h"
 #include "cmd/lab/lesson_int.h"
 #include "cmd/lab/secure.h"
@@ -26,8 +26,7 @@ static const struct {
 	{"log.cleaner.delete.retention.ms", "31536000000"},
 };
 
-/* Changing this function discards the passes of existing classes. */
-static const char *record_name(struct arena *a, const char *lesson, const struct lesson_step *step)
+static uint32_t record_checksum(struct arena *a, const struct lesson_step *step)
 {
 	static const char signs[] = {
 		[WANT_EXACTLY] = '=',
@@ -46,13 +45,25 @@ static const char *record_name(struct arena *a, const char *lesson, const struct
 					     step->checks[i].command, signs[want->how], want->count,
 					     want->is_of_kinds, want->pattern ? want->pattern : "");
 	}
-	return arena_printf(a, "%s.%08x.passed", lesson, crc32c(checks, strlen(checks)));
+	return crc32c(checks, strlen(checks));
 }
 
-int class_record_read(const struct lab *view, const char *lesson, const struct lesson_step *step,
-		      const char **passed_at, struct err *err)
+/* Changing the result discards the passes of existing classes. */
+const char *class_record_name(struct arena *a, const struct lesson *lesson, unsigned step)
 {
-	const char *path = lab_path(view, record_name(view->arena, lesson, step));
+	const uint32_t checksum = record_checksum(a, &lesson->steps[step]);
+	unsigned number = 1;
+
+	for (unsigned i = 0; i < step; i++)
+		number += record_checksum(a, &lesson->steps[i]) == checksum;
+	return arena_printf(a, "%s.%08x-%u.passed", class_assigned_name(a, lesson->name), checksum,
+			    number);
+}
+
+int class_record_read(const struct lab *view, const char *name, const char **passed_at,
+		      struct err *err)
+{
+	const char *path = lab_path(view, name);
 	char *text;
 	size_t len;
 	int rc = text_file_read(path, TIME_BYTES_MAX, &text, &len);
@@ -65,8 +76,8 @@ int class_record_read(const struct lab *view, const char *lesson, const struct l
 	return 0;
 }
 
-int class_record_write(const struct lab *view, const char *lesson, const struct lesson_step *step,
-		       const char **passed_at, struct err *err)
+int class_record_write(const struct lab *view, const char *name, const char **passed_at,
+		       struct err *err)
 {
 	const struct calendar_time now = calendar_from_ms(clock_wall_ms());
 	struct out text;
@@ -75,7 +86,7 @@ int class_record_write(const struct lab *view, const char *lesson, const struct 
 	calendar_format_timestamp(&now, 0, &text);
 	*passed_at = arena_strndup(view->arena, (const char *)text.data, text.len);
 	out_fini(&text);
-	return secure_write_shared(view, record_name(view->arena, lesson, step), *passed_at, err);
+	return secure_write_shared(view, name, *passed_at, err);
 }
 
 /* Appends, because the teacher may have edited the file. */

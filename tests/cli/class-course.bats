@@ -282,6 +282,23 @@ results()
 	[ "$(results stays.txt student01)" = "failed failed" ]
 }
 
+@test "course: an assignment and its file share their passes, but two equal steps do not" {
+	{
+		echo "title: Twice"
+		step "topics list" "1 line with {prefix}once"
+		step "topics list" "no line with {prefix}twice"
+		step "topics list" "1 line with {prefix}twice"
+		step "topics list" "no line with {prefix}twice"
+	} >week_2.txt
+	as teacher lab assign week_2.txt
+	as student01 topics create student01.once --wait
+	[ "$(results week_2.txt student01)" = "passed passed failed failed" ]
+	as student01 topics create student01.twice --wait
+	[ "$(results week_2.txt student01)" = "passed passed passed failed" ]
+	[ "$(results week-2 student01)" = "passed passed passed failed" ]
+	as teacher lab assign --remove week-2
+}
+
 @test "course: records are kept for a year, also in an older class, unless the teacher sets a time" {
 	local file=$BATS_FILE_TMPDIR/teacher/state/kavka/labs/lab/node-1/server.properties
 
@@ -377,4 +394,14 @@ results()
 	[ "$(names)" = "kimoh=Kim Ray kimyu=Kim Yu kimray=Kim Ray" ]
 	enrol "1,Kim Ray,5002,,Friday" "2,Kim Ray,5001,,Friday"
 	[[ $(as teacher lab grade topics kimray --step 1 --output csv) == *'"5002"'* ]]
+}
+
+@test "course: a latecomer with another student's placeholder or team id gets a new user" {
+	enrol() { printf '%s\n' 'Name,ID,Team ID,Email' "$@" | as teacher lab up --students - --quiet; }
+	names() { as teacher lab invite --json | jq -r '.user + "=" + .name' | grep ^u | xargs; }
+
+	enrol "Uma Roy,pending,team-4,roy@x.test"
+	enrol "Udo Alt,pending,team-4,alt@x.test"
+	enrol "ualt,,,alt@x.test"
+	[ "$(names)" = "umaroy=Uma Roy udoalt=ualt" ]
 }
