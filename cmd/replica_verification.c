@@ -33,8 +33,6 @@
 #define FETCH_TOPIC_ID_VERSION 13
 #define FETCH_REPLICA_STATE_VERSION 15
 
-#define TIMESTAMP_EARLIEST_LOCAL (-4)
-
 static int verification_run(struct run *run, void *args);
 
 struct verification_args {
@@ -436,7 +434,7 @@ static bool local_start_make(void *ctx, size_t index, struct call *call)
 	topic->partitions = WIRE_ARRAY(lookup->arena, list_offsets_request_partition, 1);
 	topic->partitions_count = 1;
 	topic->partitions->partition_index = c->index;
-	topic->partitions->timestamp = TIMESTAMP_EARLIEST_LOCAL;
+	topic->partitions->timestamp = OFFSET_EARLIEST_LOCAL;
 	request = WIRE_NEW(lookup->arena, list_offsets_request);
 	request->replica_id = DEBUGGING_CONSUMER;
 	request->topics = topic;

@@ -13,9 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Of ListOffsets. */
-#define TIMESTAMP_EARLIEST_LOCAL (-4)
-
 struct description {
 	struct topics *t;
 	struct run *run;
@@ -404,7 +401,7 @@ static int describe_local_starts(struct description *d, struct err *err)
 			positions = grow_array(positions, count, &cap, sizeof(*positions));
 			positions[count++] = (struct position){.topic = d->topics[i].name,
 							       .partition = (int32_t)p,
-							       .offset = TIMESTAMP_EARLIEST_LOCAL};
+							       .offset = OFFSET_EARLIEST_LOCAL};
 		}
 	}
 	rc = admin_batch_offsets(d->batch, positions, count, false, NULL, err);

@@ -1,6 +1,5 @@
 #define SAY_PLACE "client/admin"
 #include "client/admin.h"
-#include "client/admin_await.h"
 #include "client/client_int.h"
 #include "client/offsets.h"
 #include "client/positions.h"
@@ -89,6 +88,19 @@ int admin_call_each(struct client *c, const struct admin_each *each, struct err 
 	free(indexes);
 	free(calls);
 	return rc;
+}
+
+struct metadata_request *admin_metadata_request(struct arena *arena, const struct str *names,
+						size_t count)
+{
+	struct metadata_request *request = WIRE_NEW(arena, metadata_request);
+
+	request->allow_auto_topic_creation = false;
+	request->topics = WIRE_ARRAY(arena, metadata_request_topic, count);
+	for (size_t i = 0; i < count; i++)
+		request->topics[i].name = names[i];
+	request->topics_count = names ? (int32_t)count : -1;
+	return request;
 }
 
 int admin_metadata(struct client *c, const struct str *names, size_t count, struct arena *arena,

@@ -6,6 +6,10 @@
 #include "client/admin_batch.h"
 #include "client/consumer.h"
 
+/* A Metadata request for these topics that creates none. NULL `names`: for all topics. */
+struct metadata_request *admin_metadata_request(struct arena *arena, const struct str *names,
+						size_t count);
+
 /* Metadata of the topics (count 0 with names NULL: of all), fresh, without creating any. At
  * version 4 or above. Topic errors are in the response. */
 MUST_USE int admin_metadata(struct client *c, const struct str *names, size_t count,
@@ -35,6 +39,7 @@ struct admin_each {
 MUST_USE int admin_call_each(struct client *c, const struct admin_each *each, struct err *err);
 
 #define OFFSET_MAX_TIMESTAMP (-3)
+#define OFFSET_EARLIEST_LOCAL (-4)
 
 /* ListOffsets for many partitions, by their leaders, with retries. positions[i].offset: a
  * timestamp in ms, or OFFSET_BEGINNING, OFFSET_END, or another special timestamp (-3 the record

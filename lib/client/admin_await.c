@@ -71,16 +71,3 @@ int admin_await(struct client *c, const struct admin_await *await, struct err *e
 	free(ids);
 	return rc;
 }
-
-struct metadata_request *admin_metadata_request(struct arena *arena, const struct str *names,
-						size_t count)
-{
-	struct metadata_request *request = WIRE_NEW(arena, metadata_request);
-
-	request->allow_auto_topic_creation = false;
-	request->topics = WIRE_ARRAY(arena, metadata_request_topic, count);
-	for (size_t i = 0; i < count; i++)
-		request->topics[i].name = names[i];
-	request->topics_count = names ? (int32_t)count : -1;
-	return request;
-}

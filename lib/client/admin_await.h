@@ -18,8 +18,4 @@ struct admin_await {
  */
 MUST_USE int admin_await(struct client *c, const struct admin_await *await, struct err *err);
 
-/* A Metadata request for these topics that creates none. NULL `names`: for all topics. */
-struct metadata_request *admin_metadata_request(struct arena *arena, const struct str *names,
-						size_t count);
-
 #endif

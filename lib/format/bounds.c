@@ -15,7 +15,6 @@
 #include "wire/errors.h"
 
 #define PROBE_WINDOW_BYTES (2 * BATCH_MARKER_BYTES)
-#define TIMESTAMP_EARLIEST_LOCAL (-4)
 #define SCAN_WARN_MS 5000
 
 /* The search for one time. The arrays are parallel. */
@@ -85,7 +84,7 @@ static int time_probe(struct time_search *s, struct err *err)
 	if (rc < 0)
 		return rc;
 	/* A broker may also respond without a batch because that is in tiered storage. */
-	rc = time_list(s->batch, false, TIMESTAMP_EARLIEST_LOCAL, local, s->count, NULL, &why);
+	rc = time_list(s->batch, false, OFFSET_EARLIEST_LOCAL, local, s->count, NULL, &why);
 	if (rc < 0 && rc != E_UNSUPPORTED)
 		return err_set(err, rc, "%s", why.text);
 	for (const struct peek_target *t = peek.targets; t < peek.targets + peek.count; t++) {
