@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "log/checkpoint.h"
+#include "log/log_dir.h"
 #include "raft/raft_int.h"
 #include "raft/recovery.h"
 
@@ -187,67 +188,76 @@ int raft_check_snapshot(struct raft *r, struct snapshot_id id, struct err *err)
 	return refusal_record(r, reason, err);
 }
 
-int raft_check_lineage(struct raft *r, struct snapshot_id id, struct raft_lineage lineage,
-		       struct err *err)
+static int check_recoveries(struct raft *r, struct recovery_check *check, struct err *err)
 {
-	enum history_match match = raft_history_match_committed(r, lineage);
+	struct snapshot_contents contents;
+	struct arena arena;
 
+	if (r->download.id.epoch < RECOVERY_EPOCH_GAP || r->committed.end_offset <= 0)
+		return 0;
+	arena_init(&arena);
+	int rc = snapshot_read(r->options.env, r->download.part_path, &arena, &contents,
+			       recovery_check_record, check, err);
+
+	arena_fini(&arena);
+	if (rc < 0 || !check->is_dropped)
+		return rc;
+	char *reason = xasprintf("the quorum was recovered from offset %" PRId64
+				 " in epoch %d, but this node has committed offset %" PRId64
+				 " in epoch %d\n",
+				 check->kept.end_offset, check->kept.epoch, r->committed.end_offset,
+				 r->committed.epoch);
+
+	return refusal_record(r, reason, err);
+}
+
+/* Saves the state, not the log, which is mostly no-op records and may be a thousand times larger.
+ * The name depends on the log end, so a retry adds no file. */
+static int save_unverified(struct raft *r, struct err *err)
+{
+	char *path = xasprintf("%s.%" PRId64 "-%d-stray.log", r->dir, log_end_offset(r->log),
+			       raft_last_epoch(r));
+	bool was_allowed = blocking_allow(true); /* only after a long absence */
+	struct err cause = {0};
+	int rc = recovery_save(r, path, &cause);
+
+	blocking_allow(was_allowed);
+	if (rc == 0)
+		say_warn("cannot verify that the leader's snapshot includes this node's metadata: "
+			 "saved it in %s; partitions that the snapshot lacks will be renamed to "
+			 "-stray (see \"Lost metadata\" in man kavka-storage)",
+			 path);
+	free(path);
+	if (log_is_shortage(rc) || log_dir_is_failure(rc))
+		return err_set(err, rc, "%s", err_message(&cause));
+	/* A log that cannot be replayed is of no use to a recovery either. */
+	if (rc < 0)
+		say_warn("cannot save the metadata that an unverified snapshot replaces: %s",
+			 err_message(&cause));
+	return 0;
+}
+
+int raft_check_download(struct raft *r, struct raft_lineage lineage, struct err *err)
+{
+	struct recovery_check check = {.node_id = r->options.node_id, .committed = r->committed};
+	enum history_match match = raft_history_match_committed(r, lineage);
+	int rc = check_recoveries(r, &check, err);
+
+	if (rc < 0)
+		return rc;
 	if (match == HISTORY_OTHER)
 		return raft_refuse_history(r, err);
 	if (match == HISTORY_SAME || r->committed.end_offset <= 0)
 		return 0;
-	r->unverified_end = id.end_offset;
-	/* After a recovery that is expected, and raft_check_recovery() has compared the offsets. */
-	if (!raft_epoch_is_superseded(r->committed.epoch, id.epoch))
-		say_warn("cannot verify that snapshot %" PRId64 "-%d includes the metadata that "
-			 "this node has committed: partitions that it lacks will be renamed to "
-			 "-stray instead of deleted (see man kavka-storage)",
-			 id.end_offset, id.epoch);
-	return 0;
+	/* Up to unverified_end, the log has been saved, or is the leader's previous snapshot. */
+	if (!check.is_compared && log_end_offset(r->log) > r->unverified_end)
+		rc = save_unverified(r, err);
+	if (rc == 0)
+		r->unverified_end = r->download.id.end_offset;
+	return rc;
 }
 
 int64_t raft_unverified_end(const struct raft *r)
 {
 	return r->unverified_end;
-}
-
-struct recovery_check {
-	const struct raft *raft;
-	struct snapshot_id kept;
-	bool drops;
-};
-
-static int recovery_check_record(void *ctx, struct slice value, struct err *err UNUSED)
-{
-	struct recovery_check *check = ctx;
-	const struct raft *r = check->raft;
-
-	if (!check->drops)
-		check->drops =
-			recovery_drops(value, r->options.node_id, r->committed, &check->kept);
-	return 0;
-}
-
-int raft_check_recovery(struct raft *r, struct snapshot_id id, const char *path, struct err *err)
-{
-	struct recovery_check check = {.raft = r};
-	struct snapshot_contents contents;
-	struct arena arena;
-
-	if (id.epoch < RECOVERY_EPOCH_GAP || r->committed.end_offset <= 0)
-		return 0;
-	arena_init(&arena);
-	int rc = snapshot_read(r->options.env, path, &arena, &contents, recovery_check_record,
-			       &check, err);
-
-	arena_fini(&arena);
-	if (rc < 0 || !check.drops)
-		return rc;
-	char *reason = xasprintf("the quorum was recovered from offset %" PRId64
-				 " in epoch %d, but this node has committed offset %" PRId64
-				 " in epoch %d\n",
-				 check.kept.end_offset, check.kept.epoch, r->committed.end_offset,
-				 r->committed.epoch);
-
-	return refusal_record(r, reason, err);
 }

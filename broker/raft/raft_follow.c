@@ -318,9 +318,7 @@ static int download_finish(struct raft *r, struct err *err)
 		raft_link_back_off(r, &r->leader);
 		return 0;
 	}
-	rc = raft_check_recovery(r, d->id, d->part_path, err);
-	if (rc == 0)
-		rc = raft_check_lineage(r, d->id, contents.lineage, err);
+	rc = raft_check_download(r, contents.lineage, err);
 	arena_fini(&arena);
 	if (rc < 0)
 		return rc;

@@ -217,12 +217,9 @@ void raft_committed_update(struct raft *r);
  * recorded on disk. */
 MUST_USE int raft_check_truncation(struct raft *r, int64_t offset, struct err *err);
 MUST_USE int raft_check_snapshot(struct raft *r, struct snapshot_id id, struct err *err);
-/* The same for the downloaded snapshot at `path`, if a recovery (recovery.h) has dropped them. */
-MUST_USE int raft_check_recovery(struct raft *r, struct snapshot_id id, const char *path,
-				 struct err *err);
-/* The same if its lineage contradicts them. */
-MUST_USE int raft_check_lineage(struct raft *r, struct snapshot_id id, struct raft_lineage lineage,
-				struct err *err);
+/* The same for the downloaded snapshot, if its lineage contradicts them or a recovery (recovery.h)
+ * has dropped them. If it cannot be verified, this node's metadata is saved first: -errno. */
+MUST_USE int raft_check_download(struct raft *r, struct raft_lineage lineage, struct err *err);
 /* Records that the leader has another history. Always E_CORRUPT. */
 MUST_USE int raft_refuse_history(const struct raft *r, struct err *err);
 /* E_CORRUPT while such a refusal is on disk; -errno. */

@@ -36,6 +36,9 @@ static int choose_source(struct recovery *r, int32_t node_id, struct err *err)
 {
 	if (node_id != NO_NODE) {
 		r->source = recovery_find(r, node_id);
+		for (size_t i = 0; i < r->candidate_count; i++)
+			if (r->candidates[i].node_id == node_id && r->candidates[i].is_stray)
+				r->source = &r->candidates[i];
 		return r->source ? 0
 				 : err_set(err, E_INVALID, "node %d is not a candidate", node_id);
 	}
@@ -474,14 +477,15 @@ int recovery_commit(struct recovery *r, struct err *err)
 
 /* ---- Nodes of the old history ---------------------------------------------------------------- */
 
-static bool note_drops(const char *key, const char *ends, int32_t node_id,
-		       struct snapshot_id committed, struct snapshot_id *kept)
+static void note_check(struct recovery_check *check, const char *key, const char *ends)
 {
+	struct snapshot_id committed = check->committed;
+
 	/* The node's own log may continue that recovery. */
 	if (strncmp(key, NOTE_PREFIX, strlen(NOTE_PREFIX)) != 0 ||
 	    strtoll(key + strlen(NOTE_PREFIX), NULL, 10) <= committed.epoch)
-		return false;
-	*kept = SNAPSHOT_NONE;
+		return;
+	check->is_dropped = true;
 	for (bool is_source = true;; is_source = false) {
 		char *rest;
 		int64_t id = strtoll(ends, &rest, 10);
@@ -489,37 +493,39 @@ static bool note_drops(const char *key, const char *ends, int32_t node_id,
 		int64_t epoch = strtoll(rest, &rest, 10);
 
 		if (rest == ends)
-			return true;
+			return;
 		if (is_source)
-			*kept = (struct snapshot_id){end_offset, (int32_t)epoch};
-		if ((is_source || id == node_id) && committed.end_offset <= end_offset &&
-		    committed.epoch <= epoch)
-			return false;
+			check->kept = (struct snapshot_id){end_offset, (int32_t)epoch};
+		if ((is_source || id == check->node_id) && committed.end_offset <= end_offset &&
+		    committed.epoch <= epoch) {
+			check->is_dropped = false;
+			check->is_compared |= id == check->node_id;
+		}
 		ends = rest;
 	}
 }
 
-bool recovery_drops(struct slice value, int32_t node_id, struct snapshot_id committed,
-		    struct snapshot_id *kept)
+int recovery_check_record(void *ctx, struct slice value, struct err *err UNUSED)
 {
+	struct recovery_check *check = ctx;
 	const struct record_type *type;
 	struct arena arena;
 	int16_t version;
 	void *record;
-	bool drops = false;
 
+	if (check->is_dropped)
+		return 0;
 	arena_init(&arena);
 	if (metadata_record_decode(RECORDS_METADATA, value, &arena, &type, &version, &record,
 				   NULL) == 0 &&
 	    type->type == CONFIG_RECORD) {
 		const struct config_record *c = record;
 
-		drops = c->resource_type == CONFIG_RESOURCE_TOPIC &&
-			str_is(c->resource_name, METADATA_TOPIC) && !str_is_null(c->value) &&
-			note_drops(arena_strndup(&arena, c->name.data, c->name.len),
-				   arena_strndup(&arena, c->value.data, c->value.len), node_id,
-				   committed, kept);
+		if (c->resource_type == CONFIG_RESOURCE_TOPIC &&
+		    str_is(c->resource_name, METADATA_TOPIC) && !str_is_null(c->value))
+			note_check(check, arena_strndup(&arena, c->name.data, c->name.len),
+				   arena_strndup(&arena, c->value.data, c->value.len));
 	}
 	arena_fini(&arena);
-	return drops;
+	return 0;
 }

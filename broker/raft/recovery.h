@@ -38,6 +38,8 @@
 /* How long the recovered controller contacts the old ones. */
 #define RECOVERY_FENCE_DAYS 7
 
+struct raft;
+
 /* One node's copy of the metadata. */
 struct recovery_candidate {
 	int32_t node_id;
@@ -47,6 +49,7 @@ struct recovery_candidate {
 	bool is_clean;    /* a broker that was shut down cleanly, so its replicas are complete */
 	bool is_damaged;  /* unreadable bytes follow `end` */
 	bool has_refusal; /* it has refused a leader that lacks its committed records */
+	bool is_stray;    /* from recovery_save(): the node has other metadata now */
 	const struct image *image;
 };
 
@@ -54,6 +57,7 @@ struct recovery {
 	struct env *env;
 	const struct config *config;
 	struct arena arena;
+	const char *cluster_id;
 	struct log_dir *dir;                   /* the metadata directory, locked */
 	const char *log_path;                  /* METADATA_TOPIC-0 in it */
 	struct recovery_candidate *candidates; /* this node is the first */
@@ -78,22 +82,32 @@ void recovery_close(struct recovery *r);
 
 /* The file is a metadata snapshot, which `kavka dump` can read. E_INVALID, -errno. */
 MUST_USE int recovery_export(struct recovery *r, const char *path, struct err *err);
+/* The same for a running node's log, before a snapshot replaces it. Blocks. */
+MUST_USE int recovery_save(const struct raft *raft, const char *path, struct err *err);
 /* E_INVALID: no export, or of another cluster, or of a node that is a candidate already. */
 MUST_USE int recovery_add(struct recovery *r, const char *path, struct err *err);
-/* NULL: that node was not compared. */
+/* The node's current metadata. NULL: it was not compared. */
 const struct recovery_candidate *recovery_find(const struct recovery *r, int32_t node_id);
 
 /* Compares the ends of the logs, as an election does. */
 bool recovery_is_newer(const struct recovery_candidate *a, const struct recovery_candidate *b);
-/* The source is `node_id`, or with NO_NODE the most up-to-date candidate. E_INVALID. */
+/* The source is `node_id`, preferably its stray copy, or with NO_NODE the most up-to-date
+ * candidate. E_INVALID. */
 MUST_USE int recovery_choose(struct recovery *r, int32_t node_id, struct err *err);
 /* After a crash or an error the node has its old metadata or the new, and recovery can be
  * repeated. -errno. */
 MUST_USE int recovery_commit(struct recovery *r, struct err *err);
 
-/* Whether the value of a metadata record is the note of a recovery that has dropped records which
- * this node has committed, without comparing them. Then `kept` is where the source's log ended. */
-bool recovery_drops(struct slice value, int32_t node_id, struct snapshot_id committed,
-		    struct snapshot_id *kept);
+/* What the recoveries in a snapshot did with a node's committed records. */
+struct recovery_check {
+	int32_t node_id;
+	struct snapshot_id committed;
+	bool is_compared; /* they were in a candidate, so the operator has accepted any loss */
+	bool is_dropped;  /* they were not, and go beyond `kept` */
+	struct snapshot_id kept; /* where the source's log ended */
+};
+
+/* A callback for snapshot_read(), with a recovery_check. Always 0. */
+int recovery_check_record(void *ctx, struct slice value, struct err *err);
 
 #endif

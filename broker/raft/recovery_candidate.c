@@ -39,7 +39,7 @@ static struct recovery_candidate *candidate_new(struct recovery *r)
 const struct recovery_candidate *recovery_find(const struct recovery *r, int32_t node_id)
 {
 	for (size_t i = 0; i < r->candidate_count; i++)
-		if (r->candidates[i].node_id == node_id)
+		if (r->candidates[i].node_id == node_id && !r->candidates[i].is_stray)
 			return &r->candidates[i];
 	return NULL;
 }
@@ -330,6 +330,7 @@ int recovery_open(struct recovery *r, struct env *env, const struct config *conf
 	if (!r->dir->meta.cluster_id || r->dir->meta.node_id != config_node_id(config))
 		return err_set(err, E_INVALID, "%s is not formatted for node %d", path,
 			       config_node_id(config));
+	r->cluster_id = r->dir->meta.cluster_id;
 	r->log_path = arena_printf(&r->arena, "%s/" METADATA_TOPIC "-0", r->dir->path);
 	return candidate_read(r, err);
 }
@@ -357,10 +358,13 @@ static struct config_record export_record(struct str value)
 static int export_write(struct recovery *r, struct snapshot_writer *w, struct err *err)
 {
 	const struct recovery_candidate *c = &r->candidates[0];
-	json_t *json = json_pack(EXPORT_FORMAT, "clusterId", r->dir->meta.cluster_id, "nodeId",
-				 c->node_id, "endOffset", (json_int_t)c->end.end_offset, "epoch",
-				 c->end.epoch, "electionEpoch", c->election_epoch, "clean",
-				 c->is_clean, "damaged", c->is_damaged, "refusal", c->has_refusal);
+	json_t *json = json_pack(EXPORT_FORMAT, "clusterId", r->cluster_id, "nodeId", c->node_id,
+				 "endOffset", (json_int_t)c->end.end_offset, "epoch", c->end.epoch,
+				 "electionEpoch", c->election_epoch, "clean", c->is_clean,
+				 "damaged", c->is_damaged, "refusal", c->has_refusal);
+
+	if (c->is_stray)
+		json_object_set_new(json, "stray", json_true());
 	char *text = json_dumps(json, JSON_COMPACT);
 
 	json_decref(json);
@@ -393,6 +397,24 @@ int recovery_export(struct recovery *r, const char *path, struct err *err)
 	return rc;
 }
 
+int recovery_save(const struct raft *raft, const char *path, struct err *err)
+{
+	struct recovery r = {.env = raft->options.env, .log_path = raft->dir};
+	struct recovery_candidate *c = candidate_new(&r);
+
+	arena_init(&r.arena);
+	r.cluster_id = arena_printf(&r.arena, "%.*s", STR(raft->cluster_id));
+	c->node_id = raft->options.node_id;
+	c->election_epoch = raft->state.leader_epoch;
+	c->is_stray = true;
+	int rc = candidate_read_log(&r, c, err);
+
+	if (rc == 0)
+		rc = recovery_export(&r, path, err);
+	recovery_close(&r);
+	return rc;
+}
+
 /* Takes the candidate's description out of the replayed export. */
 static int export_describe(struct recovery *r, struct replay *p, struct err *err)
 {
@@ -406,16 +428,17 @@ static int export_describe(struct recovery *r, struct replay *p, struct err *err
 	const char *cluster_id;
 	json_int_t end_offset;
 
+	c->is_stray = json_is_true(json_object_get(json, "stray"));
 	if (json_unpack(json, EXPORT_FORMAT, "clusterId", &cluster_id, "nodeId", &node_id,
 			"endOffset", &end_offset, "epoch", &c->end.epoch, "electionEpoch",
 			&c->election_epoch, "clean", &is_clean, "damaged", &is_damaged, "refusal",
 			&has_refusal) < 0 ||
 	    end_offset < 0 || c->end.epoch < 0) {
 		rc = err_set(err, E_INVALID, "not written by kavka storage export-metadata");
-	} else if (strcmp(cluster_id, r->dir->meta.cluster_id) != 0) {
+	} else if (strcmp(cluster_id, r->cluster_id) != 0) {
 		rc = err_set(err, E_INVALID, "belongs to cluster %s, but this node to %s",
-			     cluster_id, r->dir->meta.cluster_id);
-	} else if (recovery_find(r, node_id)) {
+			     cluster_id, r->cluster_id);
+	} else if (!c->is_stray && recovery_find(r, node_id)) {
 		rc = err_set(err, E_INVALID, "node %d is already a candidate", node_id);
 	} else {
 		c->node_id = node_id;

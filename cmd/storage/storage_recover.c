@@ -123,7 +123,8 @@ static void print_candidates(struct arena *arena, const struct recovery *r)
 	for (size_t i = 0; i < r->candidate_count; i++) {
 		const struct recovery_candidate *c = &r->candidates[i];
 		const char *notes =
-			arena_printf(arena, "%s%s%s", c == r->source ? ", chosen" : "",
+			arena_printf(arena, "%s%s%s%s", c == r->source ? ", chosen" : "",
+				     c->is_stray ? ", stray copy" : "",
 				     c->is_damaged ? ", unreadable beyond this offset" : "",
 				     c->has_refusal ? ", refused a leader" : "");
 
@@ -206,6 +207,8 @@ static void json_candidate(struct json_out *j, const struct recovery *r,
 	json_out_int(j, "topics", image_topic_count(c->image));
 	json_out_bool(j, "damaged", c->is_damaged);
 	json_out_bool(j, "refusal", c->has_refusal);
+	if (c->is_stray)
+		json_out_bool(j, "stray", true);
 	json_out_open(j, "droppedTopics", '[');
 	for (const struct image_topic *t = dropped_topic_next(r, c, NULL); t;
 	     t = dropped_topic_next(r, c, t))

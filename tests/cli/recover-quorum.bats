@@ -301,7 +301,9 @@ has_expired()
 	[ "${name%-*}" -gt "$1" ]
 }
 
-@test "lost metadata: a broker refuses a restored controller whose log has expired since" {
+# Leaves both nodes stopped: only broker 2 knows the topic "late", and controller 1 has a longer log.
+lose_metadata()
+{
 	local end voters=controller.quorum.voters=1@127.0.0.1:${PORTS[0]}
 
 	node_write 1 controller "CONTROLLER://127.0.0.1:${PORTS[0]}" "$voters"
@@ -327,9 +329,34 @@ has_expired()
 		metadata.log.max.record.bytes.between.snapshots=1000 >>1.properties
 	node_start 1
 	wait_for 120 has_expired "$end"
+	node_end TERM 1
+}
+
+@test "lost metadata: a broker refuses a restored controller whose log has expired since" {
+	lose_metadata
+	node_start 1
 	run -1 timeout 60 "$KAVKA_BIN" broker 2.properties
 	out_has "has another history"
 	[ -d data2/late-0 ]
+}
+
+@test "lost metadata: a broker saves its metadata before an unverified snapshot, for recover-quorum" {
+	lose_metadata
+	recover --yes
+	node_start 1 2
+	wait_for 120 test ! -d data2/late-0
+	node_end TERM 2
+	node_end TERM 1
+	grep -q "cannot verify" 2.log
+
+	mv data2/late-0.*-stray data2/late-0
+	mv data2/__cluster_metadata-0.*-stray.log saved
+	"$KAVKA_BIN" storage export-metadata -c 2.properties --file current
+	run -0 recover --candidate current --candidate saved --from 2 --yes
+	out_has "chosen, stray copy"
+	node_start 1 2
+	wait_for 120 has_records late 10
+	[ -z "$(find data2 -name '*-stray*')" ]
 }
 
 @test "corrupt metadata: each refusal names a step that works" {

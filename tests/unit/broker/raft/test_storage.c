@@ -478,6 +478,8 @@ static void test_a_snapshot_is_verified_as_far_as_its_lineage_reaches(void **sta
 
 		assert_true(start > 0);
 		assert_int_equal(raft_unverified_end(w.broker.raft), kind == NEITHER ? start : 0);
+		node_shell(&w.broker, kind == NEITHER ? "test -s ../*.3-1-stray.log"
+						      : "test ! -e ../*-stray.log");
 		world_end();
 	}
 }
@@ -500,12 +502,15 @@ static void test_a_shortage_during_a_truncation_passes(void **state UNUSED)
 
 			world_begin(300);
 			diverge(i / 2 ? (struct snapshot_id){20, 2} : SNAPSHOT_NONE);
-			node_shell(&w.broker, "rm committed-offset");
+			if (i / 2 == 0)
+				node_shell(&w.broker, "rm committed-offset");
 			assert_int_equal(node_open(&w.broker), 0);
 			w.shortage_rc = i % 2 ? -ENOSPC : -EMFILE;
 			w.calls_left = n + SHORTAGE_CALLS;
 			end = replicate(1);
 			assert_int_equal(raft_log_end(w.broker.raft), end);
+			if (i / 2)
+				node_shell(&w.broker, "test -s ../*-stray.log");
 			is_reached = w.calls_left < SHORTAGE_CALLS;
 			world_end();
 		}
