@@ -5,6 +5,7 @@
 #include "base/say.h"
 #include "metadata/directory.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 /* Bounds the preferred directories, which may be requested for replicas that never arrive. */
@@ -104,22 +105,25 @@ static const struct image_partition *scan_partition(const struct scan *scan,
 	return partition;
 }
 
-/* `how`: log_dir_set_aside or log_dir_discard. */
-static void scan_remove(const struct scan *scan, unsigned dir, const char *name,
+/* `how`: log_dir_set_aside or log_dir_discard. Returns whether it has renamed the directory. */
+static bool scan_remove(const struct scan *scan, unsigned dir, const char *name,
 			int (*how)(struct log_dir *dir, const char *name, struct err *err))
 {
 	struct log_dir *log_dir = scan->set->dirs[dir].log_dir;
 	struct err err = {0};
+	int rc = how(log_dir, name, &err);
 
-	if (how(log_dir, name, &err) < 0)
+	/* Once its shard has renamed it, a listed directory has no id, and so a second owner. */
+	if (rc < 0 && rc != -ENOENT)
 		say_warn("%s/%s: %s", log_dir->path, name, err_message(&err));
+	return rc == 0;
 }
 
 static void scan_set_aside(const struct scan *scan, unsigned dir, const char *name)
 {
-	say_warn("%s/%s is not assigned to this node: renamed to -stray",
-		 scan->set->dirs[dir].log_dir->path, name);
-	scan_remove(scan, dir, name, log_dir_set_aside);
+	if (scan_remove(scan, dir, name, log_dir_set_aside))
+		say_warn("%s/%s is not assigned to this node: renamed to -stray",
+			 scan->set->dirs[dir].log_dir->path, name);
 }
 
 static const char *copy_path(const struct scan *scan, const struct copy *copy)
