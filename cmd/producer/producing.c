@@ -84,7 +84,6 @@ static int producing_start(struct producing *p, struct err *err)
 					   .ctx = &p->delivery,
 					   .want_tags = true,
 					   .isolates_invalid = true,
-					   .lowers_txn_timeout = true,
 					   .key_partitioner = p->args->key_partitioner,
 					   .wants_receipts = p->args->policy->wants_receipts};
 	int rc = producing_greet(p, err);

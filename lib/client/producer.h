@@ -90,8 +90,6 @@ struct producer_options {
 	/* A batch with an invalid record is split like one that is too large, so that only such
 	 * records fail. */
 	bool isolates_invalid;
-	/* Unless it is set, transaction.timeout.ms is lowered until the coordinator accepts it. */
-	bool lowers_txn_timeout;
 	enum key_partitioner key_partitioner; /* none: Java's */
 };
 

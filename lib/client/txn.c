@@ -14,6 +14,8 @@
 #include "base/mem.h"
 #include "base/say.h"
 
+#include <stdio.h>
+
 /* From this version on, InitProducerId can bump an epoch without fencing another producer. */
 #define TXN_RENEW_VERSION 3
 /* The level of transaction.version from which brokers add partitions and offsets (KIP-890). */
@@ -119,8 +121,7 @@ static bool txn_lower_timeout(struct producer *p)
 	static const int32_t limits_ms[] = {600000, 300000, 180000, 120000, 60000,
 					    30000,  10000,  5000,   1000};
 
-	if (!p->options.lowers_txn_timeout ||
-	    client_config_is_set(p->client->cfg, CC_TRANSACTION_TIMEOUT_MS))
+	if (client_config_is_set(p->client->cfg, CC_TRANSACTION_TIMEOUT_MS))
 		return false;
 	for (size_t i = 0; i < ARRAY_LEN(limits_ms); i++) {
 		if (limits_ms[i] < p->txn.timeout_ms) {
@@ -164,15 +165,21 @@ static int txn_init_producer_id(struct producer *p, struct err *err)
 static int txn_ask_epoch(struct producer *p, struct err *err)
 {
 	int32_t wanted_ms = p->txn.timeout_ms;
+	char text[16];
 	int rc;
 
 	do {
 		rc = txn_init_producer_id(p, err);
 	} while (rc == E_AGAIN);
-	if (rc == 0 && p->txn.timeout_ms < wanted_ms)
-		say_warn("using transaction.timeout.ms=%d because of the broker's "
-			 "transaction.max.timeout.ms: a longer transaction is aborted",
-			 p->txn.timeout_ms);
+	if (rc < 0 || p->txn.timeout_ms == wanted_ms)
+		return rc;
+	say_warn("using transaction.timeout.ms=%d because of the broker's "
+		 "transaction.max.timeout.ms: a longer transaction is aborted",
+		 p->txn.timeout_ms);
+	/* For the client's next producer, and for callers that size their transactions by it. */
+	snprintf(text, sizeof(text), "%d", p->txn.timeout_ms);
+	rc = client_config_set(p->client->cfg, "transaction.timeout.ms", text, err);
+	client_config_mark_default(p->client->cfg, CC_TRANSACTION_TIMEOUT_MS);
 	return rc;
 }
 

@@ -530,19 +530,20 @@ static int session_open(struct transfer *t, struct err *err)
 }
 
 /* After this time a transaction may fail, or the records that wait in the producer's buffer. */
-static int64_t target_timeout_ms(struct client *to)
+static int64_t target_timeout_ms(const struct transfer *t)
 {
-	const struct client_config *config = client_config_of(to);
+	if (!t->options.to)
+		return INT64_MAX;
+
+	const struct client_config *config = client_config_of(t->options.to);
 
 	return MIN(client_config_int(config, CC_TRANSACTION_TIMEOUT_MS),
 		   client_config_int(config, CC_DELIVERY_TIMEOUT_MS));
 }
 
-/* A store's commits have no timeout. */
 static void session_end_transaction(struct transfer *t)
 {
-	pace_end(&t->pace, t->options.to ? target_timeout_ms(t->options.to) : INT64_MAX,
-		 clock_mono_ms());
+	pace_end(&t->pace, target_timeout_ms(t), clock_mono_ms());
 	t->dirty_count = 0;
 }
 
@@ -613,7 +614,7 @@ static int session_step(struct transfer *t, struct schedule *due, struct err *er
 	int rc;
 
 	if (t->dirty_count == 0)
-		due->commit_ms = now_ms + t->options.commit_ms;
+		due->commit_ms = now_ms + MIN(t->options.commit_ms, target_timeout_ms(t) / 2);
 	if (ends || pace_is_full(&t->pace) || now_ms >= MIN(due->commit_ms, due->tick_ms)) {
 		rc = session_commit(t, err);
 		if (rc < 0 || ends)

@@ -251,3 +251,16 @@ commit_count()
 	run -0 a restore backup --as old.%t --quiet
 	out_has "old.$T has replication factor 1 on the target and 2 on the source"
 }
+
+@test "transfer: the default transaction timeout yields to the target's limit" {
+	unset KAFKA_CLUSTER_ID
+	OTHER=$("$support_dir/kavka-broker" start b transaction.max.timeout.ms=59000)
+	create a "$T"
+	a backup backup --topic "$T"
+	run -0 b restore backup --as restored
+	[ "$(grep -c transaction.timeout.ms=30000 <<<"$output")" = 1 ]
+	a migrate --to "$OTHER" --topic "$T"
+	b copy "$T" copied
+	has b restored "1 2 3"
+	has b copied "1 2 3"
+}
