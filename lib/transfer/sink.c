@@ -441,7 +441,7 @@ int sink_open(struct transfer *t, struct err *err)
 		struct topic *topic = topic_of(t->topics[i]);
 
 		topic->target_part_count = 0;
-		topic->pub.is_trimmed = topic->has_progress = topic->is_new = false;
+		topic->pub.is_trimmed = topic->has_progress = false;
 	}
 	rc = sink_look_up(t, true, err);
 	if (rc < 0)
@@ -605,7 +605,8 @@ int sink_update_roster(struct transfer *t, struct err *err)
 	int rc;
 
 	for (size_t i = 0; i < t->topic_count; i++)
-		is_outdated |= topic_of(t->topics[i])->is_new && !topic_is_skipped(t->topics[i]);
+		is_outdated |= !t->topics[i]->failure &&
+			       topic_of(t->topics[i])->roster_part_count < t->topics[i]->part_count;
 	if (!is_outdated)
 		return 0;
 	rc = sink_begin(t, err);

@@ -239,9 +239,11 @@ static void sink_start_over(const struct transfer *t, struct target_part *target
 static void sink_start_new(const struct transfer *t, struct part *part)
 {
 	const struct topic *topic = topic_of(part->pub.topic);
+	bool is_new = t->sink.has_roster ? part->pub.index >= topic->roster_part_count
+					 : topic->has_progress;
 
 	sink_start_over(t, &part->target);
-	if (t->options.from && part->pub.first_offset > 0 && (topic->is_new || topic->has_progress))
+	if (t->options.from && part->pub.first_offset > 0 && is_new)
 		part->pub.next_offset = 0;
 }
 

@@ -12,9 +12,9 @@
  * A placement has the key 'G', the partition (int32), the target as in the key of a chunk, '/' and
  * the group; its value is the offset (int64).
  *
- * A roster lists the topics that the runs of one scope have seen. Any other was created since, and
- * began at offset 0. The key is 'T' and the scope; the value is a count (int32) and that many
- * CRC-32C of origins (int32), in ascending order. */
+ * A roster lists the partitions that the runs of one scope have seen. Any other was created since,
+ * and began at offset 0. The key is 'T' and the scope. The value is a count (int64) and, sorted, an
+ * entry for each topic: the CRC-32C of its origin and its partition count (both int32). */
 #include "transfer/transfer_int.h"
 
 #include "base/mem.h"
@@ -25,7 +25,8 @@
 #define PLACEMENT_TAG 'G'
 #define PLACEMENT_PREFIX_BYTES 5
 #define ROSTER_TAG 'T'
-#define ROSTER_ENTRY_BYTES 4
+#define ROSTER_CRC_BYTES 4
+#define ROSTER_ENTRY_BYTES 8
 
 struct scan {
 	struct transfer *transfer;
@@ -85,21 +86,24 @@ static void roster_entry(uint8_t *out, const struct transfer_topic *topic)
 
 static int roster_order(const void *a, const void *b)
 {
-	return memcmp(a, b, ROSTER_ENTRY_BYTES);
+	return memcmp(a, b, ROSTER_CRC_BYTES);
 }
 
 static void scan_roster(struct transfer *t, struct slice value)
 {
 	uint8_t entry[ROSTER_ENTRY_BYTES];
 
-	if (value.len < sizeof(entry) || be32(value.data) >= value.len / sizeof(entry))
+	if (value.len < sizeof(entry) || be64(value.data) >= value.len / sizeof(entry))
 		return;
 	t->sink.has_roster = true;
 	for (size_t i = 0; i < t->topic_count; i++) {
+		const uint8_t *found;
+
 		roster_entry(entry, t->topics[i]);
-		topic_of(t->topics[i])->is_new =
-			!bsearch(entry, value.data + sizeof(entry), be32(value.data), sizeof(entry),
-				 roster_order);
+		found = bsearch(entry, value.data + sizeof(entry), (size_t)be64(value.data),
+				sizeof(entry), roster_order);
+		topic_of(t->topics[i])->roster_part_count =
+			found ? (int32_t)be32(found + ROSTER_CRC_BYTES) : 0;
 	}
 }
 
@@ -400,13 +404,19 @@ int state_save_roster(struct transfer *t, struct err *err)
 {
 	uint8_t(*entries)[ROSTER_ENTRY_BYTES] = xcalloc(t->topic_count + 1, sizeof(*entries));
 	struct sink *s = &t->sink;
-	size_t count = 0;
+	size_t count = t->topic_count;
 
-	/* A new topic stays so until its losses are committed. */
-	for (size_t i = 0; i < t->topic_count; i++)
-		if (!topic_of(t->topics[i])->is_new || !topic_is_skipped(t->topics[i]))
-			roster_entry(entries[++count], t->topics[i]);
-	put_be32(entries[0], (uint32_t)count);
+	for (size_t i = 0; i < count; i++) {
+		const struct topic *topic = topic_of(t->topics[i]);
+		int32_t part_count = topic->pub.part_count;
+
+		/* A new partition stays so until its losses are committed. */
+		if (s->has_roster && topic->pub.failure)
+			part_count = topic->roster_part_count;
+		roster_entry(entries[i + 1], &topic->pub);
+		put_be32(entries[i + 1] + ROSTER_CRC_BYTES, (uint32_t)part_count);
+	}
+	put_be64(entries[0], count);
 	qsort(entries + 1, count, sizeof(*entries), roster_order);
 	out_byte(&s->key, ROSTER_TAG);
 	out_text(&s->key, t->options.scope);

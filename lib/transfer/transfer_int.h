@@ -78,8 +78,8 @@ struct topic {
 	struct str identity; /* in the keys of the state topic */
 	int32_t target_part_count;
 	int32_t target_replica_count;
-	bool has_progress; /* of this source, in any partition */
-	bool is_new;       /* the roster of an earlier run lacks it: see state.c */
+	int32_t roster_part_count; /* with sink.has_roster: see state.c */
+	bool has_progress;         /* of this source, in any partition */
 	bool is_gap_noted, is_surplus_noted, is_factor_noted, is_refill_noted, is_marker_noted;
 	struct err *last_failure; /* NULL until it has had one */
 	bool is_failure_reported;
@@ -220,7 +220,7 @@ MUST_USE int sink_write(struct transfer *t, struct part *part, const struct batc
 MUST_USE int sink_commit(struct transfer *t, struct err *err);
 /* The same after the last session, for the progress alone. */
 MUST_USE int sink_amend(struct transfer *t, struct err *err);
-/* Once the new partitions are committed: commits the roster, if it lacks a topic. */
+/* Once the new partitions are committed: commits the roster, if it lacks any. */
 MUST_USE int sink_update_roster(struct transfer *t, struct err *err);
 /* Commits these in a transaction of their own; from a tick, or after the last session. */
 MUST_USE int sink_place(struct transfer *t, const struct placement *placements, size_t count,

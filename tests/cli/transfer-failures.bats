@@ -63,6 +63,22 @@ is_offline()
 	wait_for 120 has b "$T" "1 2 3 4"
 }
 
+@test "migrate: a partition that was offline in the first run has lost nothing" {
+	BROKER=$(start_lab)
+	a topics create "$T" --replica-assignment 1,2 --wait
+	add a "$T" 1 2 --partition 0
+	add a "$T" 3 4 --partition 1
+	a delete-records --topic "$T:1" --before 1
+	lab stop 2
+	wait_for 60 is_offline a "$T"
+	follow migrate --command-config quick --to "$OTHER" --topic "$T" --checkpoint-ms 50
+	wait_for 60 has b "$T" "1 2"
+	kill -KILL "${pids[@]}"
+	lab start 2
+	a migrate --to "$OTHER" --topic "$T"
+	has b "$T" "1 2 4"
+}
+
 @test "migrate: an offline target partition is skipped until it is back" {
 	OTHER=$(start_lab)
 	a topics create "$T" -p 2 --wait
