@@ -38,6 +38,16 @@ static int sink_open_transaction(const struct part *part, struct err *err)
 				    : "; abort it if 'kavka transactions find-hanging' lists it");
 }
 
+/* Equal content would not make it safe to resume: nothing fences the run that wrote the records. */
+static int sink_past_checkpoint(const struct part *part, struct err *err)
+{
+	return err_set(err, E_EXISTS,
+		       "%.*s-%d on the target has records after the last checkpoint, from a failed "
+		       "run or from clients; if it is not in use, delete the topic there to start "
+		       "over",
+		       STR(part->pub.topic->target_name), part->pub.index);
+}
+
 static int sink_foreign(const struct transfer *t, const struct part *part, struct err *err)
 {
 	/* The target of a restore may be the live original. */
@@ -46,12 +56,7 @@ static int sink_foreign(const struct transfer *t, const struct part *part, struc
 	if (!part->target.has_committed_tail)
 		return sink_open_transaction(part, err);
 	if (t->options.avoids_transactions && part->target.has_state)
-		return err_set(
-			err, E_EXISTS,
-			"%.*s-%d on the target has records after the last checkpoint, from a "
-			"failed run or from clients; if it is not in use, delete the topic "
-			"there to start over",
-			STR(part->pub.topic->target_name), part->pub.index);
+		return sink_past_checkpoint(part, err);
 	return err_set(err, E_EXISTS,
 		       "%.*s-%d on the target has records that do not come from this source; %s, "
 		       "or leave it out",
@@ -422,6 +427,9 @@ static int sink_position(struct transfer *t, struct part *part, struct err *err)
 	if (!sink_has_part(part))
 		return err_set(err, E_AGAIN, "the target's metadata of topic '%.*s' is stale",
 			       STR(topic->pub.target_name));
+	/* Without a transaction, a full chunk is stored ahead of the next checkpoint. */
+	if (target->state.is_sealed && t->options.avoids_transactions)
+		return sink_past_checkpoint(part, err);
 	if (target->state.is_sealed)
 		return state_missing(part, err);
 
