@@ -220,6 +220,8 @@ static int backup_read_spec(struct backup *b, struct err *err)
 	b->may_miss_topics =
 		b->spec.scope_count == 0 || !(b->spec.scopes[0].sections & SPEC_TOPICS);
 	job->is_partial |= b->may_miss_topics;
+	if (!b->may_miss_topics && job->dropped.count == 0)
+		b->state.excluded = job->args->exclude_topic;
 	/* `kavka apply --prune` of the stored definition must not delete the omitted topics. */
 	if (!b->may_miss_topics && (job->topics.excluded || job->dropped.count > 0))
 		b->spec.scopes[0].sections &= ~(unsigned)SPEC_TOPICS;
@@ -470,10 +472,9 @@ static void coverage_load(struct backup *b, const struct backup_run *run, struct
 	if (job_load_run(job, &b->previous, run, &c->spec, &state, &ignored) < 0 ||
 	    c->spec.scope_count == 0)
 		return;
-	/* --exclude-topic is not stored, so that of this run stands in for it. */
-	if (c->spec.scopes[0].sections & SPEC_TOPICS || job->topics.excluded)
+	if (c->spec.scopes[0].sections & SPEC_TOPICS || state.excluded)
 		c->is_known = topic_selection_init(&c->selection, c->spec.scopes[0].topic_pattern,
-						   NULL, &job->run->arena, &ignored) == 0;
+						   state.excluded, &job->run->arena, &ignored) == 0;
 }
 
 static bool backup_is_newer(void *ctx, struct str name)

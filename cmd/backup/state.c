@@ -4,8 +4,16 @@
 
 #include <inttypes.h>
 
+/* Stored as a default: release 0.5.0 ignores an unknown default, but refuses an unknown row. */
+#define EXCLUDED_NAME "kavka.exclude.topic"
+
 void backup_state_write(const struct backup_state *state, struct out *out)
 {
+	if (state->excluded) {
+		out_text(out, "default " EXCLUDED_NAME);
+		text_rows_put_str(out, str_of(state->excluded));
+		out_byte(out, '\n');
+	}
 	for (size_t i = 0; i < state->defaults.count; i++) {
 		out_text(out, "default");
 		text_rows_put_str(out, state->defaults.items[i].name);
@@ -40,13 +48,17 @@ static size_t count_rows(struct str text, const char *keyword)
 	return count;
 }
 
-static void parse_default(struct topic_configs *defaults, struct text_rows *r)
+static void parse_default(struct backup_state *state, struct text_rows *r)
 {
-	struct transfer_config *config = &defaults->items[defaults->count++];
+	struct transfer_config *config = &state->defaults.items[state->defaults.count];
 
 	config->name = text_rows_str(r);
 	config->value = text_rows_str(r);
 	config->is_inherited = true;
+	if (str_is(config->name, EXCLUDED_NAME))
+		state->excluded = config->value.data;
+	else
+		state->defaults.count++;
 }
 
 static void parse_offset(struct position *p, struct text_rows *r)
@@ -72,7 +84,7 @@ int backup_state_parse(struct backup_state *out, struct str text, struct arena *
 	};
 	while (text_rows_next(&r)) {
 		if (text_rows_is(&r, "default")) {
-			parse_default(&out->defaults, &r);
+			parse_default(out, &r);
 		} else if (text_rows_is(&r, "group")) {
 			group = &out->groups[out->group_count++];
 			group->name = text_rows_str(&r);

@@ -12,6 +12,7 @@ struct backup_state {
 	struct topic_configs defaults;
 	struct transfer_group *groups;
 	size_t group_count;
+	const char *excluded; /* --exclude-topic, unless the run has omitted other topics too */
 };
 
 void backup_state_write(const struct backup_state *state, struct out *out);

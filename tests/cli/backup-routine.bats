@@ -214,6 +214,15 @@ delete_topic()
 	[ "$(values "$T")" = "1 2 3 4" ]
 }
 
+@test "backup: a topic that is no longer excluded has lost nothing" {
+	new_topic "$T-kept"
+	trim 2
+	backup --exclude-topic "$T,$T-other"
+	backup --exclude-topic "$T-other"
+	expect 0
+	[ "$(k cat b -t "$T" | xargs)" = "3 4" ]
+}
+
 @test "backup: --retention frees space on a full disk" {
 	mkdir disk
 	unshare -rm mount -t tmpfs none disk 2>/dev/null || skip "no mount namespaces here"
