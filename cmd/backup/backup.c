@@ -44,7 +44,6 @@ struct backup {
 	int64_t retention_ms; /* -1: nothing expires */
 	struct expired *expired;
 	size_t expired_count;
-	int64_t attempt_ms;              /* the start of the previous run, complete or not */
 	bool may_reclaim, has_reclaimed; /* see backup_reclaim() */
 	struct coverage *coverages;      /* of the runs in `previous`; NULL until they are needed */
 };
@@ -160,8 +159,6 @@ static int backup_identify(struct backup *b, struct err *err)
 			       "new directory",
 			       b->job.dir, STR(m->cluster_id), STR(metadata->cluster_id));
 	}
-	if (m->run_count > 0)
-		b->attempt_ms = manifest_last_run(m)->time_ms;
 	manifest_add_run(m, clock_wall_ms())->is_cluster_wide = !b->job.topics.included;
 	return backup_select_topics(b, metadata, err);
 }
@@ -496,8 +493,9 @@ static bool backup_is_newer(void *ctx, struct str name)
 }
 
 /* The old records of a topic stay as long as its new ones cannot be saved. The times are bounded by
- * that of the previous run, so that one run with a wrong clock cannot shorten the retention. */
-static void backup_expire(struct backup *b, int64_t previous_ms)
+ * that of the previous run, so that one run with a wrong clock cannot shorten the retention.
+ * `saved` is the manifest that a restore will find. */
+static void backup_expire(struct backup *b, int64_t previous_ms, const struct manifest *saved)
 {
 	struct store *store = &b->writer.store;
 	const struct manifest *m = &store->manifest;
@@ -515,7 +513,12 @@ static void backup_expire(struct backup *b, int64_t previous_ms)
 	for (size_t i = 0; i < m->topic_count; i++) {
 		struct backup_topic *t = m->topics[i];
 		const struct transfer_part *part = transfer_find(b->job.transfer, t->name, 0);
+		const struct backup_topic *newest = manifest_topic(m, t->name);
 
+		/* The cluster still has records of a log that was truncated or rolled back. */
+		if (t != newest && uuid_eq(t->id, newest->id) &&
+		    !manifest_generation(saved, t->name, newest->generation))
+			continue;
 		if (selection_has(&b->job, t->name) && !(part && part->topic->failure))
 			b->expired[b->expired_count++].topic = t;
 	}
@@ -566,7 +569,7 @@ static int backup_records(struct backup *b, struct err *err)
 		backup_note_missed(b, t, before);
 	}
 	if (b->writer.expires)
-		backup_expire(b, (previous ? previous : manifest_last_run(m))->time_ms);
+		backup_expire(b, (previous ? previous : manifest_last_run(m))->time_ms, m);
 	return job->args->dry_run ? 0 : backup_commit(b, err);
 }
 
@@ -574,15 +577,20 @@ static int backup_records(struct backup *b, struct err *err)
 static void backup_reclaim(struct backup *b)
 {
 	struct job *job = &b->job;
+	const char *path = arena_printf(&job->run->arena, "%s/" STORE_MANIFEST, b->previous.dir);
 	struct err err = {0};
+	struct env_stat st;
 
+	/* The previous run may have had no room to record its time, but it rewrote the manifest. */
+	if (job->env.ops->stat(&job->env, path, &st) < 0)
+		return;
 	/* The run may have failed before it listed the log start offsets. */
 	if (b->sink.topic_count == 0 && transfer_plan(job->transfer, &err) < 0)
 		return;
 	if (!b->may_miss_topics)
 		backup_sink_mark_deleted(&b->sink, job->transfer, job, selection_has);
 	if (!b->expired)
-		backup_expire(b, b->attempt_ms);
+		backup_expire(b, st.mtime_ms, &b->previous.manifest);
 	if (!b->expired)
 		return;
 	if (backup_writer_reclaim(&b->writer, &err) < 0) {

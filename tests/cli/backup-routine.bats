@@ -223,7 +223,9 @@ delete_topic()
 	[ "$(k cat b -t "$T" | xargs)" = "3 4" ]
 }
 
-@test "backup: --retention frees space on a full disk" {
+# Puts the backup on a disk of 1 MiB.
+use_small_disk()
+{
 	mkdir disk
 	unshare -rm mount -t tmpfs none disk 2>/dev/null || skip "no mount namespaces here"
 	unshare -rm sh -c 'mount -t tmpfs -o size=1m none disk && touch mounted && exec sleep 600' 3>&- &
@@ -231,6 +233,28 @@ delete_topic()
 	disown
 	wait_for 60 test -e mounted
 	ln -s "/proc/$child/root$PWD/disk" b
+}
+
+backup_expires()
+{
+	backup "$@"
+	[[ $output == *"Removed 5 expired records."* ]]
+}
+
+@test "backup: on a full disk, a generation stays until its successor is saved" {
+	use_small_disk
+	printf '%0600000d\n' 5 | k producer "$T"
+	backup
+	trim latest
+	k restore b --topic "$T"
+	printf '%0600000d\n' 6 | k producer "$T"
+	backup --retention 0s
+	err_has "No space left"
+	[ "$(k cat b | wc -l)" -eq 5 ]
+}
+
+@test "backup: --retention frees space on a full disk" {
+	use_small_disk
 	printf '%0600000d\n' 5 | k producer "$T"
 	backup
 	trim latest
@@ -242,8 +266,7 @@ delete_topic()
 
 	# Not even the files of a run fit.
 	run ! cp /dev/zero b/filler
-	backup --retention 0s
-	out_has "Removed 5 expired records."
+	wait_for 60 backup_expires --retention 1s
 	rm b/filler
 	backup
 	trim latest
