@@ -113,8 +113,8 @@ enum continuity continuity_judge(const struct record_probe *probe, struct last_r
 	if (probe->is_found || last.offset == LAST_RECORD_NONE || probe->end_offset == 0 ||
 	    probe->end_offset < probe->log_start_offset)
 		return CONTINUITY_INTACT;
-	/* An idle topic that retention has emptied would be reported by every run. */
-	return probe->log_start_offset < log_end_offset ? CONTINUITY_UNKNOWN : CONTINUITY_INTACT;
+	/* An idle partition would be reported by every run. */
+	return probe->end_offset < log_end_offset ? CONTINUITY_UNKNOWN : CONTINUITY_INTACT;
 }
 
 int64_t continuity_gap(struct resume_point at, int64_t log_start_offset, struct err *why)

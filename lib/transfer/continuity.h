@@ -71,7 +71,7 @@ bool continuity_must_retry(const struct record_probe *probe);
 enum continuity {
 	CONTINUITY_INTACT, /* or the log's offsets already show a gap or a truncation */
 	CONTINUITY_DIVERGED,
-	CONTINUITY_UNKNOWN, /* the record was deleted or compacted, or cannot be read */
+	CONTINUITY_UNKNOWN, /* the log has grown, and the record is gone or cannot be read */
 };
 
 #define CONTINUITY_UNKNOWN_TEXT \

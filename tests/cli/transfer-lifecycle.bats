@@ -283,10 +283,12 @@ delete()
 	local job jobs=("a backup backup --topic $T" migrate "a copy $T to-$T")
 
 	create a "$T"
+	add a "$T" 3 3 --transactional-id "$T"
 	for job in "${jobs[@]}"; do
 		$job
 	done
-	empty a "$T"
+	# Only the marker is left.
+	a delete-records --topic "$T:0" --before 4
 	for job in "${jobs[@]}"; do
 		run -0 $job
 		[[ $output != *rollback* ]]
