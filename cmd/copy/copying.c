@@ -648,6 +648,14 @@ static int copy_whole(struct copying *c, struct copy_part *part, const struct re
 	return c->record_count >= c->options.transaction_records ? copying_commit(c, err) : 0;
 }
 
+/* Accounts for a deletion or a truncation that has moved the reader. */
+static void copy_note_jump(struct copying *c, struct copy_part *part, const struct reading *b)
+{
+	if (b->rewound_count > 0)
+		history_set(c, part, (struct last_record){0});
+	checkpoint_note_gap(c, part, b->first_offset, b->first_offset + b->deleted_count);
+}
+
 /* Unless it fails or the run is to end, the whole batch is taken: the consumer is past it. */
 static int copy_batch(struct copying *c, const struct reading *b, struct err *err)
 {
@@ -656,9 +664,7 @@ static int copy_batch(struct copying *c, const struct reading *b, struct err *er
 	int rc = 0;
 
 	assert(part->is_positioned);
-	if (b->rewound_count > 0)
-		history_set(c, part, (struct last_record){0});
-	checkpoint_note_gap(c, part, b->first_offset, b->first_offset + b->deleted_count);
+	copy_note_jump(c, part, b);
 	if (b->batch.record_count > 0 && copying_may_take(c, part))
 		rc = copy_takes_whole(c, part, b) ? copy_whole(c, part, b, err)
 						  : copy_records(c, part, b, err);
@@ -693,8 +699,7 @@ static void session_pass_gaps(struct copying *c)
 		if (!part->is_positioned || !copying_may_take(c, part))
 			continue;
 		if (reader_catch_up(&c->reader, part->span, &r))
-			checkpoint_note_gap(c, part, r.first_offset,
-					    r.first_offset + r.deleted_count);
+			copy_note_jump(c, part, &r);
 		if (span->offset != part->next_offset || span->offset == part->end_offset)
 			checkpoint_advance(c, part, MIN(span->offset, part->end_offset),
 					   span->leader_epoch);
