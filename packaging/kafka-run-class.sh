@@ -14,7 +14,7 @@ while :; do
 	esac
 	shift
 done
-export KAFKA_OPTS JMX_PORT LOG_DIR
+export KAFKA_OPTS KAFKA_JMX_OPTS JMX_PORT LOG_DIR
 
 main=$1
 [ $# -eq 0 ] || shift

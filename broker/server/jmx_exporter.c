@@ -125,18 +125,15 @@ static const char *node_check(const struct config *config, const struct server_o
 	return options->metrics_listen ? "--metrics overrides it" : NULL;
 }
 
-static bool jmx_is_secured(struct arena *arena)
+/* The JVM's default is true. Apache's scripts set false unless KAFKA_JMX_OPTS is set. */
+static bool jmx_requires(const char *property, struct arena *arena)
 {
-	static const char *const names[] = {JMX_REMOTE "authenticate", JMX_REMOTE "ssl",
-					    JMX_REMOTE "password.file"};
+	const char *value = java_property(property, arena);
+	const char *options = getenv("KAFKA_JMX_OPTS");
 
-	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-		const char *value = java_property(names[i], arena);
-
-		if (value && strcasecmp(value, "false") != 0)
-			return true;
-	}
-	return false;
+	if (value)
+		return strcasecmp(value, "false") != 0;
+	return options && *options;
 }
 
 /* Only kafka-jmx expects HTTP on the JMX port, so it is limited to loopback. `why`, unless it is
@@ -151,8 +148,10 @@ static const char *jmx_listen(const char *why, struct arena *arena)
 	}
 	if (!port)
 		return NULL;
-	if (!why && jmx_is_secured(arena))
-		why = "the JMX options ask for TLS or a password; --metrics serves without them";
+	if (!why && (jmx_requires(JMX_REMOTE "authenticate", arena) ||
+		     jmx_requires(JMX_REMOTE "ssl", arena)))
+		why = "the JMX options do not disable TLS and authentication; --metrics serves "
+		      "without them";
 	if (why) {
 		say_warn("%s has no effect: %s", name, why);
 		return NULL;

@@ -3,6 +3,7 @@
  * run, so nothing but atomics may be read until the node is ready. */
 #include "server/server_int.h"
 
+#include "base/host_port.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "exporter/scrape.h"
@@ -141,6 +142,19 @@ static int metrics_server_open(struct server *server, const char *listen, bool i
 	return 0;
 }
 
+/* A listener that is bound but not yet listening may not keep others from binding its port. */
+static int metrics_check_port(const struct config *config, const char *listen, struct err *err)
+{
+	size_t count;
+	const struct listener *listeners = config_listeners(config, &count);
+
+	for (size_t i = 0; i < count; i++)
+		if (listeners[i].port == host_port_split(str_of(listen)).port)
+			return err_set(err, E_INVALID, "port %d belongs to listener %s",
+				       listeners[i].port, listeners[i].name);
+	return 0;
+}
+
 int metrics_server_start(struct server *server, const struct server_options *options,
 			 struct err *err)
 {
@@ -150,7 +164,8 @@ int metrics_server_start(struct server *server, const struct server_options *opt
 	if (options->metrics_listen)
 		return metrics_server_open(server, options->metrics_listen, false, err);
 	/* Several brokers are often started with the same exported variable. */
-	if (listen && metrics_server_open(server, listen, true, &why) < 0)
+	if (listen && (metrics_check_port(server->config, listen, &why) < 0 ||
+		       metrics_server_open(server, listen, true, &why) < 0))
 		say_warn("the JMX port or exporter agent has no effect: %s", err_message(&why));
 	return 0;
 }

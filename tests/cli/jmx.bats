@@ -110,10 +110,26 @@ jmx()
 	grep "metrics on http://127.0.0.1:$PORT/" log
 	jmx --object-name "$MESSAGES" --attributes Count --one-time
 
-	JMX_PORT=$PORT KAFKA_JMX_OPTS=-Dcom.sun.management.jmxremote.authenticate=true start_broker
+	local option=-Dcom.sun.management.jmxremote
+
+	JMX_PORT=$PORT KAFKA_JMX_OPTS="$option.ssl=false $option.authenticate=false" start_broker
+	serves "$PORT"
+	JMX_PORT=$PORT KAFKA_OPTS=$option.authenticate=true start_broker
+	grep 'JMX_PORT has no effect' log
+	JMX_PORT=$PORT KAFKA_JMX_OPTS=$option.ssl=false start_broker
 	grep 'JMX_PORT has no effect' log
 	run -3 "$KAVKA_BIN" jmx --jmx-url "127.0.0.1:$PORT"
 	out_has "--metrics $PORT"
+}
+
+@test "JMX_PORT: leaves a listener its port, also while old connections linger there" {
+	start_broker
+	exec 5<>"/dev/tcp/${BROKER/://}"
+	topics --list
+	JMX_PORT=${BROKER#*:} start_broker
+	exec 5>&-
+	topics --list
+	grep 'WARN.*belongs to listener PLAINTEXT' log
 }
 
 @test "kafka-jmx: selects MBeans and prints them in JmxTool's formats" {
