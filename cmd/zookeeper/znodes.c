@@ -285,16 +285,21 @@ static void add_acl(struct arena *a, struct znode *root, const struct acl *acl)
 		acl->pattern_type == ACL_PREFIXED ? "kafka-acl-extended/prefixed" : "kafka-acl",
 		acl_word(acl_resource_name(acl->resource_type), type));
 	struct znode *node = entity_make(a, znode_make(a, root, path), acl->name);
-	const char *old = node->data ? node->data : "{\"version\":1,\"acls\":[]}";
-	int len = (int)(strlen(old) - strlen("]}"));
 
-	node->data = arena_printf(a,
-				  "%.*s%s{\"principal\":%s,\"permissionType\":\"%s\","
-				  "\"operation\":\"%s\",\"host\":%s}]}",
-				  len, old, node->data ? "," : "", quoted(a, acl->principal),
-				  acl_word(acl_permission_name(acl->permission), permission),
-				  acl_word(acl_operation_name(acl->operation), operation),
-				  quoted(a, acl->host));
+	if (!node->acls) {
+		node->acls = arena_alloc(a, sizeof(*node->acls));
+		*node->acls = text_list_of(a, ",");
+	} else {
+		node->acls->len -= strlen("]}");
+	}
+	text_list_add(node->acls,
+		      "%s{\"principal\":%s,\"permissionType\":\"%s\",\"operation\":\"%s\","
+		      "\"host\":%s}]}",
+		      node->data ? "" : "{\"version\":1,\"acls\":[", quoted(a, acl->principal),
+		      acl_word(acl_permission_name(acl->permission), permission),
+		      acl_word(acl_operation_name(acl->operation), operation),
+		      quoted(a, acl->host));
+	node->data = node->acls->text;
 }
 
 const struct znode *znodes_build(const struct zookeeper_session *z, struct arena *arena)

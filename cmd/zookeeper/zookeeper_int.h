@@ -14,6 +14,7 @@ struct znode {
 	const char *note;              /* about the data, for standard error; NULL: none */
 	struct znode *children, *next; /* in no order */
 	const char *name;
+	struct text_list *acls; /* builds the data of a resource below /kafka-acl; else NULL */
 };
 
 /* Builds the tree from the session's metadata, in `arena`. Gives the root of the session's chroot,
