@@ -79,7 +79,7 @@ static bool is_enabled(const char *value)
 static void warn_unenforced(const char *name)
 {
 	say_warn("%s has no effect: this command runs a KRaft controller without authentication "
-		 "or TLS",
+		 "or TLS, and anyone who reaches it can read and change all metadata",
 		 name);
 }
 

@@ -408,7 +408,7 @@ api()
 	echo requireClientAuthScheme=sasl >>zk.properties
 	JAVA_TOOL_OPTIONS=-Dzookeeper.sslQuorum=true start zk
 	ready zk
-	grep -q 'WARN.*requireClientAuthScheme has no effect' zk.log
+	grep -q 'WARN.*requireClientAuthScheme has no effect.*anyone who reaches it' zk.log
 	grep -q 'WARN.*authProvider.1 has no effect' zk.log
 	grep -q 'WARN.*section Server in the JAAS file has no effect' zk.log
 	grep -q 'WARN.*sslQuorum in .JAVA_TOOL_OPTIONS has no effect' zk.log
