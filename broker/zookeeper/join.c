@@ -51,7 +51,22 @@ struct join {
 
 /* ---- Directories ---------------------------------------------------------------------------- */
 
-static bool dir_has_partitions(const char *path)
+static bool partition_is_known(const char *dir, const char *name, const struct image *image)
+{
+	char *path = xasprintf("%s/%s", dir, name);
+	struct uuid topic_id;
+	struct env env;
+
+	env_posix_init(&env);
+
+	int rc = partition_metadata_read(&env, path, &topic_id, NULL);
+
+	free(path);
+	return rc == 0 && image_topic_by_id(image, topic_id);
+}
+
+/* With an image, only the partitions of its topics count. */
+static bool dir_has_partitions(const char *path, const struct image *image)
 {
 	DIR *dir = opendir(path);
 	struct log_dir_entry parsed;
@@ -60,7 +75,8 @@ static bool dir_has_partitions(const char *path)
 	if (!dir)
 		return false;
 	for (struct dirent *entry = readdir(dir); entry && !found; entry = readdir(dir))
-		found = entry->d_type != DT_REG && log_dir_parse_name(&parsed, entry->d_name) == 0;
+		if (entry->d_type != DT_REG && log_dir_parse_name(&parsed, entry->d_name) == 0)
+			found = !image || partition_is_known(path, entry->d_name, image);
 	closedir(dir);
 	return found;
 }
@@ -106,7 +122,7 @@ static int join_inspect_dirs(struct join *j, struct err *err)
 		props_init(&meta);
 		if (props_read(&meta, arena_printf(a, "%s/meta.properties", dirs[i]), NULL) == 0)
 			rc = join_take_meta(j, dirs[i], &meta, err);
-		else if (dir_has_partitions(dirs[i]))
+		else if (dir_has_partitions(dirs[i], NULL))
 			orphaned = dirs[i];
 		props_fini(&meta);
 	}
@@ -142,10 +158,12 @@ static const char *directory_key(struct arena *a, struct uuid id)
 	return arena_printf(a, DIRECTORY_PREFIX "%s", uuid_format(id, text));
 }
 
-/* Whether the metadata names one of the directories. */
+/* Whether the metadata names one of the directories, or a topic id in them. */
 static bool join_is_known(const struct join *j, struct zookeeper_session *z)
 {
 	const struct image_broker *registered = image_broker(z->image, (int32_t)j->formatted_id);
+	size_t dir_count;
+	const char *const *dirs = config_list(j->config, CONFIG_LOG_DIRS, &dir_count);
 
 	for (size_t i = 0; i < j->dir_id_count; i++) {
 		if (session_config(z, directory_key(&z->arena, j->dir_ids[i])))
@@ -154,13 +172,17 @@ static bool join_is_known(const struct join *j, struct zookeeper_session *z)
 			if (uuid_eq(registered->log_dirs[k], j->dir_ids[i]))
 				return true;
 	}
+	/* Release 0.5.0 kept no record of a directory that a later registration replaced. */
+	for (size_t i = 0; registered && i < dir_count; i++)
+		if (dir_has_partitions(dirs[i], z->image))
+			return true;
 	return registered && j->dir_id_count == 0;
 }
 
 static int join_check_cluster(const struct join *j, struct zookeeper_session *z, struct err *err)
 {
 	/* Ensembles with the same server ids and peer ports share a cluster id, and a wiped one
-	 * keeps it. Only the random ids of the directories tell them apart. */
+	 * keeps it. Only the random ids of directories and topics tell them apart. */
 	bool is_foreign =
 		z->voter_count > 1 && join_has_fetched_metadata(j) && !join_is_known(j, z);
 
@@ -464,7 +486,7 @@ static void changes_add_cluster(struct changes *c, const struct join *j,
 
 	changes_add(c, CHROOT_CONFIG, z->chroot);
 	changes_add(c, AUTHORIZER_CONFIG, authorizer && *authorizer ? "true" : NULL);
-	if (z->voter_count == 1 || join_is_known(j, z))
+	if (z->voter_count == 1)
 		return;
 	for (size_t i = 0; i < j->dir_id_count; i++)
 		changes_add(c, directory_key(&z->arena, j->dir_ids[i]), "");

@@ -661,6 +661,8 @@ ensemble()
 	broker_file 0
 	start 0
 	ready 0
+	kafka-topics --zookeeper "$ZK" --create --topic t
+	echo theirs | put t
 	stop 0 zk1 zk2
 	ensemble ours
 	for dir in first second first; do
@@ -670,6 +672,17 @@ ensemble()
 		stop 0
 	done
 	[ "$(grep ^cluster.id first/meta.properties)" = "$(grep ^cluster.id data-0/meta.properties)" ]
+
+	# An unrecorded directory, as 0.5.0 left it, is recognized by a topic's id, not by its name.
+	start 0
+	ready 0
+	kafka-topics --zookeeper "$ZK" --create --topic t
+	echo ours | put t
+	stop 0
+	sed -i "s/^directory.id=.*/directory.id=$(kafka-storage random-uuid)/" first/meta.properties
+	start 0
+	ready 0
+	stop 0
 	broker_file 0
 	refused 'belongs to another cluster' kafka-server-start 0.properties
 }
