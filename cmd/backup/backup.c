@@ -492,6 +492,19 @@ static bool backup_is_newer(void *ctx, struct str name)
 	return false;
 }
 
+/* After a truncation, a rollback or a restore in place, the cluster still has records of the old
+ * generation. They have no other copy until `saved` has all of the newest one. */
+static bool backup_is_only_copy(const struct backup *b, const struct backup_topic *t,
+				const struct manifest *saved)
+{
+	const struct backup_topic *newest = manifest_topic(&b->writer.store.manifest, t->name);
+
+	if (t == newest || !uuid_eq(t->id, newest->id))
+		return false;
+	newest = manifest_generation(saved, t->name, newest->generation);
+	return !newest || manifest_count_topic(newest).pending_count > 0;
+}
+
 /* The old records of a topic stay as long as its new ones cannot be saved. The times are bounded by
  * that of the previous run, so that one run with a wrong clock cannot shorten the retention.
  * `saved` is the manifest that a restore will find. */
@@ -513,14 +526,14 @@ static void backup_expire(struct backup *b, int64_t previous_ms, const struct ma
 	for (size_t i = 0; i < m->topic_count; i++) {
 		struct backup_topic *t = m->topics[i];
 		const struct transfer_part *part = transfer_find(b->job.transfer, t->name, 0);
-		const struct backup_topic *newest = manifest_topic(m, t->name);
 
-		/* The cluster still has records of a log that was truncated or rolled back. */
-		if (t != newest && uuid_eq(t->id, newest->id) &&
-		    !manifest_generation(saved, t->name, newest->generation))
+		if (!selection_has(&b->job, t->name) || (part && part->topic->failure) ||
+		    backup_is_only_copy(b, t, saved))
 			continue;
-		if (selection_has(&b->job, t->name) && !(part && part->topic->failure))
-			b->expired[b->expired_count++].topic = t;
+		/* Then this expiry is valid only if the run commits. */
+		if (backup_is_only_copy(b, t, &b->previous.manifest))
+			b->may_reclaim = false;
+		b->expired[b->expired_count++].topic = t;
 	}
 	for (size_t i = 0; i < b->expired_count; i++)
 		b->expired[i].record_count = expiry_apply(store, b->expired[i].topic,

@@ -63,6 +63,46 @@ is_offline()
 	wait_for 120 has b "$T" "1 2 3 4"
 }
 
+# expire_without_space FILE WHEN: a backup in which these attempts to sync the file fail.
+expire_without_space()
+{
+	ASAN_OPTIONS=detect_leaks=0 run ! strace -f -o /dev/null -P "$PWD/backup/$1.tmp" \
+		-e "inject=fsync,fdatasync:error=ENOSPC:when=$2" \
+		"$KAVKA_BIN" backup backup -b "$BROKER" --topic "$T" --retention 0s
+	out_has "No space left"
+}
+
+@test "backup: a generation stays if a full disk fails the commit of its successor" {
+	strace -o /dev/null true || skip "needs strace"
+	create a "$T"
+	a backup backup --topic "$T"
+	a delete-records --topic "$T" --before latest
+	a restore backup
+	expire_without_space manifest 1+2
+	[ "$("$KAVKA_BIN" cat backup | xargs)" = "1 2 3" ]
+}
+
+@test "backup: a generation stays on a full disk while its successor lacks a partition" {
+	strace -o /dev/null true || skip "needs strace"
+	BROKER=$(start_lab)
+	a topics create "$T" --replica-assignment 1,2 --wait
+	add a "$T" 1 2 --partition 0
+	add a "$T" 3 4 --partition 1
+	a backup backup --topic "$T"
+	a delete-records --topic "$T" --before latest
+	a restore backup
+	lab stop 2
+	wait_for 60 is_offline a "$T"
+	run -7 a backup backup --topic "$T" --timeout 5000 --command-config quick
+	out_has "starts generation 2"
+	lab start 2
+	wait_for 60 has a "$T" "1 2 3 4"
+	expire_without_space manifest.partial 1+
+	[ -d "backup/records/1/$T-1" ]
+	a backup backup --topic "$T" --retention 0s
+	[ ! -e backup/records/1 ]
+}
+
 @test "migrate: a partition that was offline in the first run has lost nothing" {
 	BROKER=$(start_lab)
 	a topics create "$T" --replica-assignment 1,2 --wait
