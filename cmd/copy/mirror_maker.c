@@ -1,6 +1,7 @@
 /* kafka-mirror-maker: MirrorMaker 1's command line for an endless copy between two clusters.
  * Source: kafka/tools/MirrorMaker.scala of Kafka 2.8 */
 #include "cmd/cli/connect.h"
+#include "cmd/cli/daemon.h"
 #include "cmd/cli/signals.h"
 #include "cmd/copy/copying.h"
 
@@ -13,7 +14,7 @@
 struct mirror_args {
 	struct cluster_args source, target;
 	const char *include, *aborts, *ignored;
-	bool new_consumer;
+	bool daemon, new_consumer;
 };
 
 static int mirror_run(struct run *run, void *data);
@@ -27,6 +28,8 @@ static const struct opt mirror_opts[] = {
 	 .complete = COMPLETE_FILE, .help = "Producer configs for the target cluster."},
 	{"whitelist", OPT_STRING, AT(include), .arg = "pattern", .old = "include",
 	 .help = "The topics to mirror: a comma-separated list of regular expressions."},
+	{"daemon", OPT_FLAG, AT(daemon),
+	 .help = "Run in the background, with output redirected to a file in $LOG_DIR."},
 	{"num.streams", OPT_STRING, AT(ignored), .arg = "count",
 	 .help = "Has no effect: one consumer reads all partitions."},
 	{"offset.commit.interval.ms", OPT_STRING, AT(ignored), .arg = "ms",
@@ -131,6 +134,8 @@ static int mirror_run(struct run *run, void *data)
 		return help_usage(run, &err);
 	if (strcasecmp(args->aborts, "true") != 0)
 		mirror_note(run, "--abort.on.send.failure has no effect: no record is skipped");
+	if (args->daemon && daemon_start(run, "mirrorMaker", &err) < 0)
+		return help_failure(run, &err);
 
 	struct filter *topics = filter_new(args->include, &err);
 	int rc = topics ? mirror_open(&copying, run, args, topics, &err) : err.code;
@@ -140,10 +145,11 @@ static int mirror_run(struct run *run, void *data)
 		signals.other_client = copying_target_client(copying);
 		signals.react = mirror_signalled;
 		signals.ctx = copying;
+		daemon_detach();
 		rc = copying_run(copying, &err);
 		signals_stop(&signals);
 	}
 	copying_free(copying);
 	filter_free(topics);
-	return signals_exit_code(&signals, rc < 0 ? help_failure(run, &err) : EXIT_OK);
+	return signals_exit_code(&signals, rc < 0 ? daemon_failure(run, &err) : EXIT_OK);
 }

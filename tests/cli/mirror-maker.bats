@@ -79,6 +79,20 @@ has_committed()
 	has_committed 2
 }
 
+@test "mirror-maker: -daemon, as kafka-run-class.sh passes it, detaches or prints the failure" {
+	local command=(kafka-run-class kafka.tools.MirrorMaker -daemon --whitelist "$T" "${FILES[@]}")
+
+	echo auto.offset.reset=earliest >>source
+	seq 3 | put "$T"
+	"${command[@]}" 3>&-
+	pid=$(find /proc/[0-9]*/fd/1 -lname "$(pwd -P)/logs/mirrorMaker.out" 2>/dev/null | cut -d/ -f3)
+	[ -n "$pid" ]
+	wait_for 60 mirrored "$T" "1 2 3"
+	: >target
+	run -0 "${command[@]}" 3>&-
+	out_has "bootstrap.servers is required"
+}
+
 @test "mirror-maker: requires both clusters, a group and topics, and refuses Java classes" {
 	usage_error whitelist kafka-mirror-maker "${FILES[@]}"
 	usage_error "Java classes" kafka-mirror-maker "${FILES[@]}" --whitelist a --message.handler A
