@@ -135,47 +135,29 @@ static const char *student_prefix(struct arena *a, const struct student *student
 	return arena_printf(a, "%s" CLASS_SEPARATOR, student->user);
 }
 
-/* How a row of a list is recognized as an enrolled student. Each rule is applied to all rows before
- * the next, so that namesakes do not swap their grades when the order changes. */
-enum match_rule { MATCH_NAME_AND_IDS, MATCH_NAME, MATCH_LEGACY_NAME, MATCH_IDS, MATCH_RULE_COUNT };
+/* How a row of a list is recognized as an enrolled student. Every rule requires the same name: an
+ * id or an address may be a team's, a parent's or a placeholder, so it only tells namesakes apart.
+ * Each rule is applied to all rows before the next, so that their order does not matter. */
+enum match_rule { MATCH_IDS, MATCH_PERSONAL_IDS, MATCH_NAME, MATCH_LEGACY_NAME, MATCH_RULE_COUNT };
 
-static bool names_share_word(const char *name, const char *other)
-{
-	while (*name) {
-		size_t len = strcspn(name, " ");
-
-		if (word_in(other, name, len))
-			return true;
-		name += len + strspn(name + len, " ");
-	}
-	return false;
-}
-
-/* Marks and returns the student of that row, among those whom no other row has matched, or NULL. */
-static struct student *roster_match(struct roster *roster, struct props *stored,
-				    const struct class_names *names, unsigned row,
-				    enum match_rule rule)
+/* Marks the row's student, among those whom no other row has matched. Returns the user, or NULL. */
+static const char *roster_match(struct roster *roster, struct props *stored,
+				const struct class_names *names, unsigned row, enum match_rule rule)
 {
 	const char *name = rule == MATCH_LEGACY_NAME ? names->legacy_items[row] : names->items[row];
 	const struct class_ids ids = names->ids[row];
-	bool is_email;
-	const char *owner = class_ids_owner(stored, ids, &is_email);
 
 	for (unsigned i = 0; name && i < roster->count; i++) {
 		struct student *student = &roster->students[i];
-		/* An id alone may be that of a seat or a team, or a placeholder. */
-		const bool is_owner = owner && strcmp(student->user, owner) == 0 &&
-				      (is_email || names_share_word(name, student->name));
 
-		if (student->is_listed || (rule != MATCH_IDS && strcmp(student->name, name) != 0))
+		if (student->is_listed || strcmp(student->name, name) != 0 ||
+		    class_ids_conflict(stored, student->user, ids))
 			continue;
-		if (rule == MATCH_NAME_AND_IDS)
-			student->is_listed =
-				is_owner || class_ids_match(stored, student->user, ids);
-		else if (rule != MATCH_IDS || is_owner)
-			student->is_listed = !class_ids_conflict(stored, student->user, ids);
-		if (student->is_listed)
-			return student;
+		if (rule >= MATCH_NAME ||
+		    class_ids_match(stored, student->user, ids, rule == MATCH_PERSONAL_IDS)) {
+			student->is_listed = true;
+			return student->user;
+		}
 	}
 	return NULL;
 }
@@ -210,21 +192,10 @@ static int roster_merge(struct roster *roster, const struct run *run, const stru
 	struct props stored;
 	int rc = class_ids_load(&stored, lab, err);
 
-	for (enum match_rule rule = 0; rule < MATCH_RULE_COUNT; rule++) {
-		for (unsigned i = 0; i < names->count; i++) {
-			struct student *student =
-				users[i] ? NULL : roster_match(roster, &stored, names, i, rule);
-
-			if (!student)
-				continue;
-			users[i] = student->user;
-			if (rule == MATCH_IDS) {
-				output_note(run, "the name of %s changes from %s to %s",
-					    student->user, student->name, names->items[i]);
-				student->name = names->items[i];
-			}
-		}
-	}
+	for (enum match_rule rule = 0; rule < MATCH_RULE_COUNT; rule++)
+		for (unsigned i = 0; i < names->count; i++)
+			if (!users[i])
+				users[i] = roster_match(roster, &stored, names, i, rule);
 	for (unsigned i = 0; i < names->count && rc == 0; i++) {
 		if (!users[i]) {
 			rc = roster_add(roster, lab->arena, names->items[i], err);
@@ -239,7 +210,7 @@ static int roster_merge(struct roster *roster, const struct run *run, const stru
 	return rc;
 }
 
-/* A student who has left keeps access, and one whose name was corrected may have two users. */
+/* A student who has left keeps access, and one whose name was corrected now has two users. */
 static void roster_note_unlisted(const struct roster *roster, struct run *run)
 {
 	const char *users = "";
@@ -473,10 +444,9 @@ int class_enrol(struct run *run, const struct lab *lab, const struct class_names
 		roster_note_unlisted(&roster, run);
 	*count = roster.count;
 	added = (struct roster){roster.students + first, roster.count - first};
-	if (rc < 0)
+	if (rc < 0 || added.count == 0)
 		return rc;
-	if (added.count > 0)
-		rc = enrol_in_cluster(lab, &added, err);
+	rc = enrol_in_cluster(lab, &added, err);
 	if (rc == 0)
 		rc = enrol_files(lab, &added, err);
 	if (rc == 0)

@@ -46,22 +46,6 @@ static const char *ids_value(struct props *stored, const char *user, const char 
 	return value ? value : "";
 }
 
-bool class_ids_match(struct props *stored, const char *user, struct class_ids ids)
-{
-	bool has_match = false;
-
-	for (unsigned i = 0; i < ids.count; i++) {
-		const char *old = ids_value(stored, user, ids.items[i].title);
-
-		if (!*old || !*ids.items[i].value)
-			continue;
-		if (strcmp(old, ids.items[i].value) != 0)
-			return false;
-		has_match = true;
-	}
-	return has_match;
-}
-
 /* Unlike a row number or a section, it stays with one person. The titles id and id2 are guesses
  * for a list without a header, where they may be dates of birth. */
 static bool id_is_personal(const struct class_id *id)
@@ -70,31 +54,22 @@ static bool id_is_personal(const struct class_id *id)
 	       !word_in("Section section id id2", id->title, strlen(id->title));
 }
 
-const char *class_ids_owner(struct props *stored, struct class_ids ids, bool *is_email)
+bool class_ids_match(struct props *stored, const char *user, struct class_ids ids,
+		     bool only_personal)
 {
-	const char *owner = NULL;
+	bool has_match = false;
 
-	*is_email = false;
 	for (unsigned i = 0; i < ids.count; i++) {
-		const struct class_id *id = &ids.items[i];
-		const char *key = NULL;
-		unsigned count = 0;
+		const char *old = ids_value(stored, user, ids.items[i].title);
 
-		for (size_t k = 0; k < stored->count; k++) {
-			const char *dot = strchr(stored->items[k].key, '.');
-
-			if (dot && strcmp(dot + 1, id->title) == 0 &&
-			    strcmp(stored->items[k].value, id->value) == 0) {
-				key = stored->items[k].key;
-				count++;
-			}
-		}
-		if (count == 1 && id_is_personal(id) && (!owner || strchr(id->value, '@'))) {
-			owner = arena_strndup(&stored->arena, key, strcspn(key, "."));
-			*is_email = strchr(id->value, '@') != NULL;
-		}
+		if (!*old || !*ids.items[i].value ||
+		    (only_personal && !id_is_personal(&ids.items[i])))
+			continue;
+		if (strcmp(old, ids.items[i].value) != 0)
+			return false;
+		has_match = true;
 	}
-	return owner;
+	return has_match;
 }
 
 bool class_ids_conflict(struct props *stored, const char *user, struct class_ids ids)

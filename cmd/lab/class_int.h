@@ -92,11 +92,10 @@ bool class_title_is_id(struct arena *a, const char *text);
 /* Initializes `stored`, also after an error. */
 MUST_USE int class_ids_load(struct props *stored, const struct lab *lab, struct err *err);
 MUST_USE int class_ids_save(const struct props *stored, const struct lab *lab, struct err *err);
-/* Whether one of `ids` is stored for the user, and none contradicts a stored one. */
-bool class_ids_match(struct props *stored, const char *user, struct class_ids ids);
-/* The user who alone has one of `ids`, or NULL. Row numbers and sections do not count.
- * `is_email`: it is an email address. */
-const char *class_ids_owner(struct props *stored, struct class_ids ids, bool *is_email);
+/* Whether one of `ids` is stored for the user, and none contradicts a stored one.
+ * `only_personal` ignores row numbers and sections. */
+bool class_ids_match(struct props *stored, const char *user, struct class_ids ids,
+		     bool only_personal);
 /* Whether `ids` are another person's: several differ from the user's. One may be a correction. */
 bool class_ids_conflict(struct props *stored, const char *user, struct class_ids ids);
 /* Notes each value that replaces another. An empty one replaces none. */

@@ -382,26 +382,27 @@ results()
 	[ "$(as teacher lab grade any.txt boek --json | jq -r '.ids[].value' | xargs)" = "41 bo@x.test" ]
 }
 
-@test "course: a renamed student keeps the user, and a new namesake does not inherit it" {
-	enrol() { printf '%s\n' No,Name,ID,Email,Section "$@" | as teacher lab up --students - --quiet; }
-	names() { as teacher lab invite --json | jq -r '.user + "=" + .name' | grep ^kim | xargs; }
+@test "course: a student renamed in the roster keeps the user, and a namesake does not inherit it" {
+	local roster=$BATS_FILE_TMPDIR/teacher/state/kavka/labs/lab/secure/students.properties
 
-	enrol "1,Kim Oh,5001,oh@x.test,Monday"
-	enrol "1,Kim Ray,5001,ray@x.test,Monday"
+	enrol() { printf '%s\n' 'No,Name,ID,Email,Section,Team ID' "$@" | as teacher lab up --students - --quiet; }
+	names() { as teacher lab invite --json | jq -r '.user + "=" + .name' | grep ^kim | xargs; }
+	enrol "1,Kim Oh,5001,oh@x.test,Monday,team-1"
+	sed -i 's/Kim Oh/Kim Ray/' "$roster"
+	enrol "1,Kim Ray,5001,ray@x.test,Monday,team-1"
 	[ "$(names)" = "kimoh=Kim Ray" ]
-	enrol "1,Kim Yu,,,Monday"
-	enrol "1,Kim Ray,5002,ray2@x.test,Monday"
-	[ "$(names)" = "kimoh=Kim Ray kimyu=Kim Yu kimray=Kim Ray" ]
-	enrol "1,Kim Ray,5002,,Friday" "2,Kim Ray,5001,,Friday"
+	enrol "1,Kim Ray,5002,ray2@x.test,Monday,team-1"
+	[ "$(names)" = "kimoh=Kim Ray kimray=Kim Ray" ]
+	enrol "1,Kim Ray,5002,,Friday,team-1" "2,Kim Ray,5001,,Friday,team-1"
 	[[ $(as teacher lab grade topics kimray --step 1 --output csv) == *'"5002"'* ]]
 }
 
-@test "course: a latecomer with another student's placeholder or team id gets a new user" {
-	enrol() { printf '%s\n' 'Name,ID,Team ID,Email' "$@" | as teacher lab up --students - --quiet; }
+@test "course: a latecomer with another student's id or address gets a new user" {
+	enrol() { printf '%s\n' Name,ID,Email "$@" | as teacher lab up --students - --quiet; }
 	names() { as teacher lab invite --json | jq -r '.user + "=" + .name' | grep ^u | xargs; }
 
-	enrol "Uma Roy,pending,team-4,roy@x.test"
-	enrol "Udo Alt,pending,team-4,alt@x.test"
-	enrol "ualt,,,alt@x.test"
-	[ "$(names)" = "umaroy=Uma Roy udoalt=ualt" ]
+	enrol "Uma Roy,pending,office@x.test"
+	enrol "Udo Roy,pending,udo@x.test"
+	enrol "Ute Alt,7001,office@x.test"
+	[ "$(names)" = "umaroy=Uma Roy udoroy=Udo Roy utealt=Ute Alt" ]
 }
