@@ -17,7 +17,7 @@ BROKERS = ("--bootstrap-server", "KAVKA_BOOTSTRAP_SERVERS", "bootstrap.servers")
 REGISTRY = ("--registry", "KAVKA_REGISTRY_URL", "schema.registry.url")
 CONNECT = ("--connect", "KAVKA_CONNECT_URL", "connect.url")
 ROUTES = ("option", "variable", "file")
-# A request that changes these facts may return before every server shows the change.
+# Without --wait, a command that changes these facts may return before every server shows it.
 DELAYED = ("topic", "config", "connector")
 
 
@@ -164,6 +164,8 @@ class Change(Question):
             if set(self.refusals) == {EXIT_DENIED}:
                 del self.transcript[mark:]
         self.result = self.execute(*mode, is_protected=is_read_only)
+        if self.plan and self.result.status == 0:
+            expect("exit status of the dry run", self.plan.status, 0)
 
     # ---- Expectations ----------------------------------------------------------------------------
 
@@ -196,6 +198,10 @@ class Change(Question):
             self.after = state.observe(self.system)
             return all(self.after.get(fact) == expected[fact] for fact in delayed)
 
+        if "--wait" in self.words:
+            now = state.observe(self.system)
+            awaited = {fact: value for fact, value in expected.items() if fact[0] in DELAYED}
+            expect("changes after --wait", {fact: now.get(fact) for fact in awaited}, awaited)
         within(WAIT_S, has_arrived)
         changes = state.difference(self.before, self.after)
         expect("changes", {f: v for f, v in changes.items() if f in effects or not is_free(f)},

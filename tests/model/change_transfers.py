@@ -166,7 +166,10 @@ class Job:
                 self.suspects.add(topic.name)
             row = topic_rows(c.result.rows).get(topic.name, {})
             is_reported = c.result.status != 0 and c.result.mentions(topic.name)
-            if topic.is_rewritten and (is_reported or row.get("unverified")):
+            # Only the deletion of the last record copied can prevent the check for a rollback.
+            if not any(p.start for p in topic.partitions):
+                expect("report of an unverified topic", row.get("unverified"), None)
+            if topic.is_rewritten and ((has_gap and is_reported) or row.get("unverified")):
                 self.unverified.add(topic.name)
             if missed and has_gap:
                 expect("report of deleted records", is_reported, True)
@@ -183,10 +186,15 @@ class Job:
         if status and any(row.get("copied") for row in rows.values()):
             expect("exit status", status, EXIT_PARTIAL)
         expect("plan of the dry run", planned(c.plan.rows), planned(c.result.rows))
-        for name, row in topic_rows(c.plan.rows).items():
-            # Markers and aborted records have offsets too.
-            copied = rows[name].get("copied", 0)
-            expect("plan of the dry run", min(row.get("pendingOffsets", 0), copied), copied)
+        for topic in self.topics:
+            pending = topic_rows(c.plan.rows).get(topic.name, {}).get("pendingOffsets", 0)
+            copied = rows.get(topic.name, {}).get("copied", 0)
+            expect("records beyond the plan", max(copied - pending, 0), 0)
+            if not status:
+                # Markers, aborted records and a backup's gaps have offsets too.
+                slack = sum(p.end - len(p.deleted) - len(p.visible(True)) for p in topic.partitions)
+                slack += rows[topic.name].get("missedOffsets", 0)
+                expect("records short of the plan", max(pending - slack - copied, 0), 0)
 
     def expect_target(self, c):
         rows = topic_rows(c.result.rows)
@@ -197,6 +205,9 @@ class Job:
             fact = ("target topic", self.target_name(topic))
             if topic not in failed:
                 effects[fact] = max(len(topic.partitions), c.before.get(fact, 0))
+            if topic not in failed and fact not in c.before:
+                effects |= {("target config", fact[1], key[2]): value
+                            for key, value in c.before.items() if key[:2] == ("config", topic.name)}
         groups = {row["group"] for row in c.plan.rows if "group" in row and self.has_groups}
         written = {PROGRESS_TOPIC, *groups, *(r.get("target", name) for name, r in rows.items())}
         c.expect_effects(effects, lambda fact: fact[0].startswith("target ") and fact[1] in written)
