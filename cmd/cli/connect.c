@@ -48,9 +48,10 @@ static bool connect_is_broker_key(const char *key)
 void connect_take_properties(struct cluster_args *args, const char *const *pairs, unsigned count,
 			     struct arena *a)
 {
-	static const char *const prefixes[] = {"bootstrap", "schema.registry.", "basic.auth.",
-					       "bearer.auth.", "metadata.broker.list",
-					       "security.protocol", NAME_PREFIX_KEY};
+	static const char *const prefixes[] = {
+		"bootstrap",    "schema.registry.",     "basic.auth.",
+		"bearer.auth.", "metadata.broker.list", "security.protocol",
+		NAME_PREFIX_KEY};
 	struct opt_list *list = &args->properties;
 	const char **items = arena_array(a, list->count + count + 1, sizeof(*items));
 
@@ -280,7 +281,7 @@ int connect_admin(struct connection *out, const struct cluster_args *args, struc
 	int rc = connect_open(out, config, NULL, err);
 
 	if (rc == 0 && connect_uses_zookeeper(args))
-		rc = connect_zookeeper_relay(args, out->client, err);
+		rc = connect_zookeeper_intercept(args, out->client, err);
 	if (rc < 0)
 		connect_close(out);
 	return rc;

@@ -2,7 +2,7 @@
 
 #include "base/java_string.h"
 #include "base/text_list.h"
-#include "client/relay.h"
+#include "client/intercept.h"
 #include "wire/header.h"
 #include "zookeeper/tools.h"
 
@@ -106,25 +106,25 @@ int connect_zookeeper_check_tls(const char *path, struct err *err)
 	return rc;
 }
 
-/* ---- The relay ------------------------------------------------------------------------------ */
+/* ---- The interceptor ------------------------------------------------------------------------ */
 
-struct relayed {
+struct intercepted {
 	const struct call *call;
 	struct out *frame;
 };
 
-static int64_t relay_timeout_ms(struct client *client)
+static int64_t intercept_timeout_ms(struct client *client)
 {
 	return client_config_int(client_config_of(client), CC_DEFAULT_API_TIMEOUT_MS);
 }
 
-static int relay_attempt(struct zookeeper_session *z, void *ctx, struct err *err)
+static int intercept_attempt(struct zookeeper_session *z, void *ctx, struct err *err)
 {
-	const struct relayed *r = ctx;
+	const struct intercepted *r = ctx;
 	const struct call *call = r->call;
 	void *response;
 
-	z->probe.timeout_ms = relay_timeout_ms(call->client);
+	z->probe.timeout_ms = intercept_timeout_ms(call->client);
 
 	int rc = zookeeper_serve_tool(z, call->api_key, call->version, call->request, &response,
 				      err);
@@ -136,15 +136,15 @@ static int relay_attempt(struct zookeeper_session *z, void *ctx, struct err *err
 }
 
 /* Each call has a session of its own, and so finds the current leader and metadata. */
-static int relay_call(const void *connect, const struct call *call, struct out *frame,
-		      struct err *err)
+static int intercept_call(const void *connect, const struct call *call, struct out *frame,
+			  struct err *err)
 {
-	return zookeeper_run(connect, relay_timeout_ms(call->client), relay_attempt,
-			     &(struct relayed){call, frame}, err);
+	return zookeeper_run(connect, intercept_timeout_ms(call->client), intercept_attempt,
+			     &(struct intercepted){call, frame}, err);
 }
 
 /* A protected profile may name any listener of any node. */
-static void relay_add_aliases(struct zookeeper_session *z, struct client *client)
+static void intercept_add_aliases(struct zookeeper_session *z, struct client *client)
 {
 	for (const struct image_broker *b = image_broker_next(z->image, -1); b;
 	     b = image_broker_next(z->image, b->id)) {
@@ -160,26 +160,27 @@ static void relay_add_aliases(struct zookeeper_session *z, struct client *client
 		client_add_alias(client, z->advertised);
 }
 
-struct relay_setup {
+struct intercept_setup {
 	const struct cluster_args *args;
 	struct client *client;
 };
 
-static int relay_install(struct zookeeper_session *z, void *ctx, struct err *err UNUSED)
+static int intercept_install(struct zookeeper_session *z, void *ctx, struct err *err UNUSED)
 {
-	const struct relay_setup *s = ctx;
+	const struct intercept_setup *s = ctx;
 
-	relay_add_aliases(z, s->client);
+	intercept_add_aliases(z, s->client);
 	if (s->args->zookeeper_route != ZOOKEEPER_TO_CONTROLLER_IF_SECURED ||
 	    !zookeeper_has_open_brokers(z))
-		client_set_relay(s->client, relay_call, s->args->zookeeper);
+		client_set_interceptor(s->client, intercept_call, s->args->zookeeper);
 	return 0;
 }
 
-int connect_zookeeper_relay(const struct cluster_args *args, struct client *client, struct err *err)
+int connect_zookeeper_intercept(const struct cluster_args *args, struct client *client,
+				struct err *err)
 {
 	if (!uses_controller(args->zookeeper_route, client_config_of(client)))
 		return 0;
-	return zookeeper_run(args->zookeeper, relay_timeout_ms(client), relay_install,
-			     &(struct relay_setup){args, client}, err);
+	return zookeeper_run(args->zookeeper, intercept_timeout_ms(client), intercept_install,
+			     &(struct intercept_setup){args, client}, err);
 }

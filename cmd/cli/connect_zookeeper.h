@@ -18,8 +18,8 @@ MUST_USE int connect_zookeeper(const struct cluster_args *args, int64_t timeout_
 
 /* Makes a new client with that config bypass the brokers (zookeeper/tools.h), if
  * args->zookeeper_route allows it. E_UNREACHABLE. */
-MUST_USE int connect_zookeeper_relay(const struct cluster_args *args, struct client *client,
-				     struct err *err);
+MUST_USE int connect_zookeeper_intercept(const struct cluster_args *args, struct client *client,
+					 struct err *err);
 
 /* E_INVALID if the file of OPTS_ZOOKEEPER_TLS, which may be NULL, asks for TLS; -errno. */
 MUST_USE int connect_zookeeper_check_tls(const char *path, struct err *err);

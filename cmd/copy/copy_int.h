@@ -24,7 +24,7 @@
 #include "transfer/planner.h"
 #include "transfer/reader.h"
 #include "transfer/relay.h"
-#include "transfer/expiry.h"
+#include "transfer/retention_check.h"
 #include "transfer/retry.h"
 
 #define COPY_NO_END INT64_MAX
@@ -50,7 +50,7 @@ struct copy_target {
 	bool is_emptied;         /* then it had deleted all of them; until that is examined */
 	int64_t end_offset_sum;  /* of its partitions, then */
 	bool is_compacted;       /* as far as it is known */
-	struct expiry expiry;
+	struct retention_check expiry;
 	bool is_wanted; /* origin.c has the client keep its metadata */
 };
 

@@ -177,7 +177,7 @@ static void target_compare(struct copying *c, struct copy_topic *t,
 	struct copy_target *target = t->target;
 
 	t->is_compared = true;
-	expiry_configure(&target->expiry, configs);
+	retention_check_configure(&target->expiry, configs);
 	if (target->is_created)
 		target->expiry.retention_ms = 0; /* it keeps what its source keeps */
 	if (!configs->error)
@@ -233,7 +233,7 @@ void targets_note_expiry(const struct copying *c, struct copy_target *target, in
 {
 	struct err warning;
 
-	if (expiry_warns(&target->expiry, target->name, timestamp, &warning))
+	if (retention_check_warns(&target->expiry, target->name, timestamp, &warning))
 		copying_note(c, "%s", warning.text);
 }
 

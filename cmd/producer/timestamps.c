@@ -3,7 +3,7 @@
 
 #include "client/admin_configs.h"
 #include "transfer/conflict.h"
-#include "transfer/expiry.h"
+#include "transfer/retention_check.h"
 
 /* The longest that a warning may delay the exit. */
 #define DESCRIBE_TIMEOUT_MS 10000
@@ -12,7 +12,7 @@ struct stamped_topic {
 	struct map_node node;
 	struct str name;
 	int64_t oldest_timestamp;
-	struct expiry expiry;
+	struct retention_check expiry;
 	struct call call;
 };
 
@@ -28,7 +28,7 @@ static void timestamps_check_expiry(struct producing *p, struct stamped_topic *t
 {
 	struct err warning;
 
-	if (expiry_warns(&t->expiry, t->name, t->oldest_timestamp, &warning))
+	if (retention_check_warns(&t->expiry, t->name, t->oldest_timestamp, &warning))
 		timestamps_warn(p, warning.text);
 }
 
@@ -47,7 +47,7 @@ static void timestamps_describe_done(struct call *call)
 	conflict = conflict_find(&no_source, &configs, &call->arena);
 	if (conflict.kind != CONFLICT_NONE)
 		timestamps_warn(p, conflict.text);
-	expiry_configure(&t->expiry, &configs);
+	retention_check_configure(&t->expiry, &configs);
 	timestamps_check_expiry(p, t);
 	call_fini(call);
 }

@@ -3,7 +3,7 @@
  *	NEW -> WAITING		for metadata, a coordinator, a connection or the backoff
  *	    -> QUEUED		on a connection that is being made, or has enough in flight
  *	    -> SENT		-> DONE, or back to WAITING
- *	    -> FAILED		or served by the relay: to be told from the loop -> DONE */
+ *	    -> FAILED		or served by the interceptor: to be told from the loop -> DONE */
 #define SAY_PLACE "client/call"
 #include "client/client_int.h"
 #include "client/guard_int.h"
@@ -443,9 +443,9 @@ static void call_route(struct call *call)
 		if (may_ask)
 			call_start_deadline(c, call);
 	}
-	if (rc == 0 && c->relay)
-		rc = relay_offer(call, &err);
-	if (rc < 0 || (c->relay && call->response)) {
+	if (rc == 0 && c->interceptor)
+		rc = intercept_offer(call, &err);
+	if (rc < 0 || (c->interceptor && call->response)) {
 		call_finish_soon(call, rc, &err);
 		return;
 	}

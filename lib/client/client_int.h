@@ -11,7 +11,7 @@
 #include "base/limits.h"
 #include "base/rng.h"
 #include "client/client.h"
-#include "client/relay.h"
+#include "client/intercept.h"
 #include "tls/tls.h"
 #include "wire/header.h"
 
@@ -135,13 +135,13 @@ struct client {
 	struct map coordinators;
 	struct protection *protection; /* see guard.c */
 	uint64_t guard_version;        /* meta.version + 1 when it was looked up */
-	client_relay *relay;           /* NULL: none */
-	const void *relay_ctx;
+	client_interceptor *interceptor; /* NULL: none */
+	const void *interceptor_ctx;
 	const struct client_alias *aliases;
 };
 
-/* relay.c: sets call->response if the relay has served the call. */
-MUST_USE int relay_offer(struct call *call, struct err *err);
+/* intercept.c: sets call->response if the interceptor has served the call. */
+MUST_USE int intercept_offer(struct call *call, struct err *err);
 
 /* client.c */
 int64_t client_now(struct client *c);

@@ -31,7 +31,7 @@ int64_t client_patience_ms(struct client *c)
 {
 	int64_t ready_ms = c->first_ready_ms > 0 ? c->first_ready_ms : client_now(c);
 
-	/* No attempt has begun, as when a relay has served every call. */
+	/* No attempt has begun, as when an interceptor has served every call. */
 	if (c->trying_ms == 0)
 		return PATIENCE_MS;
 	return PATIENCE_MS + 2 * MAX(ready_ms - c->trying_ms, (int64_t)0);

@@ -1,11 +1,11 @@
-#include "client/relay.h"
+#include "client/intercept.h"
 
 #include "client/client_int.h"
 
-void client_set_relay(struct client *c, client_relay *relay, const void *ctx)
+void client_set_interceptor(struct client *c, client_interceptor *interceptor, const void *ctx)
 {
-	c->relay = relay;
-	c->relay_ctx = ctx;
+	c->interceptor = interceptor;
+	c->interceptor_ctx = ctx;
 }
 
 void client_add_alias(struct client *c, struct host_port address)
@@ -17,7 +17,7 @@ void client_add_alias(struct client *c, struct host_port address)
 	c->guard_version = 0;
 }
 
-int relay_offer(struct call *call, struct err *err)
+int intercept_offer(struct call *call, struct err *err)
 {
 	const struct client *c = call->client;
 	const struct api *api = api_by_key(call->api_key);
@@ -31,7 +31,7 @@ int relay_offer(struct call *call, struct err *err)
 		call->prepare(call, call->version);
 	out_init(&frame, MESSAGE_BYTES_MAX);
 
-	int rc = c->relay(c->relay_ctx, call, &frame, err);
+	int rc = c->interceptor(c->interceptor_ctx, call, &frame, err);
 
 	if (rc == 0 && frame.len > 0) {
 		call->frame =

@@ -1,19 +1,20 @@
 /* Detects records whose timestamps are already past the retention of the topic that receives them.
  * A broker acknowledges such records, and may delete them at its next retention check. */
-#ifndef KAVKA_TRANSFER_EXPIRY_H
-#define KAVKA_TRANSFER_EXPIRY_H
+#ifndef KAVKA_TRANSFER_RETENTION_CHECK_H
+#define KAVKA_TRANSFER_RETENTION_CHECK_H
 
 #include "transfer/targets.h"
 
 /* For one topic. Zeroed, it detects nothing. */
-struct expiry {
+struct retention_check {
 	int64_t retention_ms; /* 0: none, or not known */
 	bool is_restamped;    /* with LogAppendTime */
 	bool is_reported;
 };
 
-void expiry_configure(struct expiry *e, const struct topic_configs *configs);
+void retention_check_configure(struct retention_check *check, const struct topic_configs *configs);
 /* True, with the text in `warning`, for the first timestamp that has expired. */
-bool expiry_warns(struct expiry *e, struct str topic, int64_t timestamp, struct err *warning);
+bool retention_check_warns(struct retention_check *check, struct str topic, int64_t timestamp,
+			   struct err *warning);
 
 #endif
