@@ -123,10 +123,29 @@ static bool log_supersedes(const struct broker_heartbeat_request_log_end *log,
 	       log->high_watermark > last_leader->end_offset;
 }
 
+/* The replica with the best log among `from_id` and those that may replace it. */
+static int32_t unclean_best(const struct partition_change *p, int32_t from_id, bool is_last_leader)
+{
+	const struct broker_heartbeat_request_log_end *from = unclean_log_end(p, from_id);
+	const struct broker_heartbeat_request_log_end *best = from;
+	int32_t best_id = from_id;
+
+	for (uint32_t i = 0; from && i < p->replicas.count; i++) {
+		int32_t id = p->replicas.ids[i];
+		const struct broker_heartbeat_request_log_end *end = unclean_log_end(p, id);
+
+		if (end && log_is_better(end, best) &&
+		    (!is_last_leader || log_supersedes(end, from)) &&
+		    (p->election == ELECT_UNCLEAN || partition_replica_is_online(p, id))) {
+			best = end;
+			best_id = id;
+		}
+	}
+	return best_id;
+}
+
 int32_t unclean_choose(struct partition_change *p, int32_t default_id, bool is_last_leader)
 {
-	const struct broker_heartbeat_request_log_end *first = unclean_log_end(p, default_id);
-	const struct broker_heartbeat_request_log_end *best = first;
 	int32_t best_id = default_id, unknown_id = NO_NODE;
 	uint32_t live_count = 0;
 
@@ -136,24 +155,24 @@ int32_t unclean_choose(struct partition_change *p, int32_t default_id, bool is_l
 		return default_id;
 	for (uint32_t i = 0; i < p->replicas.count; i++) {
 		int32_t id = p->replicas.ids[i];
-		const struct broker_heartbeat_request_log_end *end = unclean_log_end(p, id);
 
-		if (!partition_replica_is_live(p, id))
-			continue;
-		if (!end) {
+		if (partition_replica_is_live(p, id) && !unclean_log_end(p, id)) {
 			unknown_id = id;
 			p->awaits_report |= unclean_await(p->ch->c, id);
-		} else if (first && log_is_better(end, best) &&
-			   (!is_last_leader || log_supersedes(end, first)) &&
-			   (p->election == ELECT_UNCLEAN || partition_replica_is_online(p, id))) {
-			best = end;
-			best_id = id;
 		}
 	}
 	if (p->awaits_report)
 		return NO_LEADER;
+	/* A log may supersede the last leader's only by way of another, since a crash can set its
+	 * high watermark back. */
+	for (int32_t from_id = NO_NODE; from_id != best_id;) {
+		from_id = best_id;
+		best_id = unclean_best(p, from_id, is_last_leader);
+	}
 	if (p->is_dry_run)
 		return best_id;
+	const struct broker_heartbeat_request_log_end *best = unclean_log_end(p, best_id);
+
 	if (unknown_id != NO_NODE)
 		say_warn("%.*s-%d: unclean election of broker %d, which may not have the best log: "
 			 "broker %d did not report its log end",

@@ -68,7 +68,8 @@ static void test_unclean_election_on_request(void **state)
 /* ---- Election by the log --------------------------------------------------------------------- */
 
 /* A heartbeat with the log end of t-0, as of `age` partition epochs ago. */
-static void report(int32_t id, int32_t age, int32_t last_epoch, int64_t end_offset)
+static void report_committed(int32_t id, int32_t age, int32_t last_epoch, int64_t end_offset,
+			     int64_t high_watermark)
 {
 	struct broker_heartbeat_request *r = WIRE_NEW(&w.arena, broker_heartbeat_request);
 	struct broker_heartbeat_request_log_end end = {
@@ -76,6 +77,7 @@ static void report(int32_t id, int32_t age, int32_t last_epoch, int64_t end_offs
 		.partition_epoch = partition("t", 0)->partition_epoch - age,
 		.last_epoch = last_epoch,
 		.end_offset = end_offset,
+		.high_watermark = high_watermark,
 	};
 	struct call call;
 
@@ -88,6 +90,11 @@ static void report(int32_t id, int32_t age, int32_t last_epoch, int64_t end_offs
 	call_run(&w, &call, API_BROKER_HEARTBEAT, 1, r,
 		 WIRE_NEW(&w.arena, broker_heartbeat_response));
 	world_run_for(&w, 1);
+}
+
+static void report(int32_t id, int32_t age, int32_t last_epoch, int64_t end_offset)
+{
+	report_committed(id, age, last_epoch, end_offset, 0);
 }
 
 /* Brokers 2 and 3 are live and out of sync, with outdated reports, when the leader 4 is fenced. */
@@ -167,6 +174,19 @@ static void test_last_leader_yields_only_to_a_continuation(void **state UNUSED)
 	report(3, 0, 1, 100);
 	report(4, 0, 1, 90);
 	assert_int_equal(partition("t", 0)->leader, 3);
+}
+
+/* 3 has committed more than 4 has; 2 continues the log of 3, but has lost its high watermark. */
+static void test_successor_of_last_leader_yields_too(void **state UNUSED)
+{
+	lose_leader("false");
+	heartbeat(4, true, true);
+	incarnation++;
+	assert_int_equal(add_broker(4, "d"), 0);
+	report_committed(2, 0, 2, 58, 0);
+	report_committed(3, 0, 2, 52, 52);
+	report_committed(4, 0, 0, 40, 40);
+	assert_int_equal(partition("t", 0)->leader, 2);
 }
 
 static void test_closed_log_of_last_leader_is_not_empty(void **state UNUSED)
@@ -623,6 +643,7 @@ int main(void)
 		TEST(test_unclean_election_waits_for_one_session),
 		TEST(test_requested_election_waits_for_reports),
 		TEST(test_last_leader_yields_only_to_a_continuation),
+		TEST(test_successor_of_last_leader_yields_too),
 		TEST(test_closed_log_of_last_leader_is_not_empty),
 		TEST(test_alter_partition),
 		TEST(test_reassignment),
