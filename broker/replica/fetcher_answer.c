@@ -7,6 +7,7 @@
 #include "replica/salvage.h"
 #include "replica/withdrawal.h"
 #include "wire/codec.h"
+#include "wire/old_batch.h"
 
 #include <inttypes.h>
 
@@ -118,6 +119,46 @@ static void follow_diverged(struct partition *p, int32_t leader_epoch, int64_t l
 	partition_wake(p);
 }
 
+/* A leader reports every epoch that it has deleted as ending at its log start, so a log that ends
+ * there passes its check even with a diverged tail. That tail would leave wrong producer state, and
+ * may end inside the leader's first batch. */
+static bool follow_may_have_diverged(const struct partition *p,
+				     const struct fetch_response_partition_data *in)
+{
+	int64_t end_offset = log_end_offset(p->log);
+	struct batch b;
+
+	if (in->log_start_offset != end_offset || log_start_offset(p->log) == end_offset)
+		return false;
+	if (batch_parse_any(&b, in->records.data, in->records.len) == 0 &&
+	    b.base_offset < end_offset)
+		return true;
+	/* The leader deletes only what the in-sync replicas have fetched. */
+	return log_high_watermark(p->log) < end_offset &&
+	       log_latest_epoch(p->log) < p->leader_epoch &&
+	       !isr_is_member(&p->isr, p->set->options.node_id);
+}
+
+static void follow_restart(struct partition *p, int64_t leader_start_offset)
+{
+	struct err err = {0};
+	int rc;
+
+	say_warn("%.*s-%d: the leader's log begins at %" PRId64 ", after the end of ours",
+		 STR(p->topic), p->index, leader_start_offset);
+	rc = log_truncate_fully(p->log, leader_start_offset, &err);
+	if (rc == 0 && p->future) {
+		rc = log_truncate_fully(p->future, leader_start_offset, &err);
+		if (rc < 0)
+			partition_cancel_move(p);
+	}
+	if (rc < 0)
+		follow_log_failed(p, rc, &err);
+	else
+		partition_clear_stale(p);
+	partition_wake(p);
+}
+
 /* ---- Appending ------------------------------------------------------------------------------- */
 
 /* What is committed stays committed: a new leader may know less of it for a while. */
@@ -202,6 +243,8 @@ static void follow_answered(struct partition *p, const struct fetch_response_par
 		if (in->diverging_epoch.epoch >= 0)
 			follow_diverged(p, in->diverging_epoch.epoch,
 					in->diverging_epoch.end_offset);
+		else if (follow_may_have_diverged(p, in))
+			follow_restart(p, in->log_start_offset);
 		else
 			follow_took(p, in);
 		return;
@@ -315,14 +358,7 @@ static void follow_learns_start(struct partition *p, int64_t leader_start_offset
 			follow_log_failed(p, rc, &err);
 		return;
 	}
-	say_warn("%.*s-%d: the leader's log begins at %" PRId64 ", after the end of ours",
-		 STR(p->topic), p->index, leader_start_offset);
-	rc = log_truncate_fully(p->log, leader_start_offset, &err);
-	if (rc < 0)
-		follow_log_failed(p, rc, &err);
-	else
-		partition_clear_stale(p);
-	partition_wake(p);
+	follow_restart(p, leader_start_offset);
 }
 
 static void follow_learns_local_start(struct partition *p, int64_t offset)

@@ -494,6 +494,48 @@ static void test_cuts_where_histories_part(void **state)
 	}
 }
 
+static void reply_from_start(struct channel *c, struct slice records, int64_t log_start_offset)
+{
+	struct reply r = reply_new(7);
+
+	r.partition->records = records;
+	r.partition->high_watermark = r.partition->log_start_offset = log_start_offset;
+	reply_send(&r, c);
+}
+
+/* Our log ends at 5, where that of the next leader starts. */
+static void test_divergence_below_the_leaders_log_start(void **state)
+{
+	static const struct {
+		int64_t high_watermark, base_offset;
+		bool is_in_sync, restarts;
+	} cases[] = {
+		{5, 4, true, true},
+		{0, 5, false, true},
+		{0, 5, true, false},
+		{5, 5, false, false},
+	};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct world *w = *state;
+		struct partition *p = orders(w, 1);
+		int64_t base_offset = cases[i].base_offset;
+
+		reply_records(channel_to(LEADER_2), batch_at(0, 0, 5), cases[i].high_watermark);
+		if (!cases[i].is_in_sync)
+			world_isr(w, world_id(1), 0, (int32_t[]){2, 3}, 2);
+		lead(w, 3);
+		reply_from_start(channel_to(LEADER_3), batch_at(base_offset, 1, 3), 5);
+		assert_int_equal(log_size_bytes(p->log) == 0, cases[i].restarts);
+		if (cases[i].restarts)
+			reply_from_start(channel_to(LEADER_3), batch_at(base_offset, 1, 3), 5);
+		assert_int_equal(partition_log_start_offset(p), 5);
+		assert_int_equal(asked(channel_to(LEADER_3))->fetch_offset, base_offset + 3);
+		teardown(state);
+		setup(state);
+	}
+}
+
 /* A leader of an epoch without records leaves nothing but the epoch itself. */
 static void test_forgets_an_epoch_without_records(void **state)
 {
@@ -1390,6 +1432,7 @@ int main(void)
 		T(test_out_of_range_without_cause_keeps_the_log),
 		T(test_an_impossible_epoch_asks_for_a_rebuild),
 		T(test_cuts_where_histories_part),
+		T(test_divergence_below_the_leaders_log_start),
 		T(test_forgets_an_epoch_without_records),
 		T(test_a_leader_with_less),
 		T(test_a_leader_that_starts_later),
