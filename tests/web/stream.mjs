@@ -285,7 +285,8 @@ async function largeClusterIsCheap(viewer, port) {
 }
 
 /* Long random names do not compress. */
-async function largeChangesArePaced(viewer) {
+async function largeChangesArePaced(_, port) {
+	const viewer = (await new Viewer().open(port)).read();
 	const name = () => Array.from({ length: 32000 }, () => random(36).toString(36)).join("");
 	const create = () =>
 		kavka(["groups", "reset", name(), "-t", "wide:0", "--to-earliest", "--execute"]);
@@ -311,6 +312,7 @@ async function stalledViewerResynchronizes(viewer, port) {
 	assert.ok(stalled.wholeCount >= 2, "the samples were queued for it");
 	viewer.response.destroy();
 	await assertCurrent(stalled, port);
+	stalled.response.destroy();
 }
 
 try {
@@ -334,8 +336,9 @@ try {
 		viewersShareSamples,
 		logOfABusyTopicIsCheap,
 		largeClusterIsCheap,
-		largeChangesArePaced,
 		stalledViewerResynchronizes,
+		/* Last: its groups slow the updates, so a stall would reach the idle timeout. */
+		largeChangesArePaced,
 	]) {
 		await test(viewer, port);
 		console.log(`ok ${test.name}`);
