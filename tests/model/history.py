@@ -218,8 +218,10 @@ class TopicBuilder:
             configs = {"compression.type": self.rng.choice(codecs), "linger.ms": 60_000,
                        "message.max.bytes": 2 * SEGMENT_BYTES}
             if transactional_id:
+                # librdkafka's socket timeout follows the transaction's by default, and an hour
+                # overflows its int of microseconds.
                 configs |= {"transactional.id": f"{self.topic.name}-{transactional_id}",
-                            "transaction.timeout.ms": HOUR_MS}
+                            "transaction.timeout.ms": HOUR_MS, "socket.timeout.ms": 60_000}
             producer = self.system.producer(configs)
             self.system.partition_count(self.topic.name, producer)
             if transactional_id:
