@@ -177,6 +177,10 @@ class System:
         eventually(f"the coordinator of {group}", is_accepted)
 
     def committed(self, group, topic):
+        # librdkafka's admin client crashes if OffsetFetch returns NOT_COORDINATOR, as it does while
+        # the offsets topic is being created (confluentinc/librdkafka#5040).
+        eventually(f"the coordinator of {group}",
+                   lambda: results(self.admin.describe_consumer_groups([group])))
         query = [ConsumerGroupTopicPartitions(group)]
         [result] = results(self.admin.list_consumer_group_offsets(query))
         return {p.partition: p.offset for p in result.topic_partitions if p.topic == topic}
