@@ -103,7 +103,7 @@ static const struct example registry_examples[] = {
 };
 
 const struct command cmd_registry = {
-	.name = "registry", .summary = "list, show and register schemas in a schema registry",
+	.name = "registry", .summary = "manage schemas, or run a schema registry",
 	.opts = registry_opts, .args_size = sizeof(struct registry_command_args),
 	.subs = registry_subs,
 	.section = SECTION_CLUSTER,
