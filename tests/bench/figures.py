@@ -108,7 +108,7 @@ class Figures:
         """`results`: each broker's (or client's) figure in each round, by name. A unit that ends in
         "/s" is a rate, for which higher is better. `at`: the point's position on a curve."""
         row = {
-            "title": title, "unit": unit, "at": at,
+            "title": title, "unit": unit, "at": at, "rounds": len(results.get("kavka", [])),
             "values": {name: median(values) for name, values in results.items() if values},
             "ratio_ranges": {other: extremes for other in ("apache", "before")
                              if (extremes := ratio_range(results, other))},

@@ -123,7 +123,7 @@ class Bench:
 
     def start(self):
         """From exec to ready with an empty directory, and the memory of an idle broker."""
-        def measure(broker, _topic):
+        def measure(broker):
             seconds = broker.start()
             memory = broker.memory_mb()
             broker.stop()
@@ -132,8 +132,9 @@ class Bench:
         results = {}
         for number in range(self.options.rounds + 1):
             for broker in self.fresh(f"start-{number}"):
+                result = measure(broker)
                 if number > 0:
-                    results.setdefault(broker.name, []).append(measure(broker, None))
+                    results.setdefault(broker.name, []).append(result)
         self.figures.add("start to ready", columns(results, "ms"), "ms")
         self.figures.add("resident memory, idle", columns(results, "mb"), "MB")
 
