@@ -62,6 +62,10 @@ class Broker:
             *self.settings, "ssl.keystore.type=PEM", f"ssl.keystore.location={pem}",
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT"]
 
+    def timed_restart(self):
+        self.stop()
+        return self.start()
+
     def listeners(self):
         tls = f"SSL://{self.tls_address}," if self.tls_address else ""
         return f"PLAINTEXT://{self.address},{tls}CONTROLLER://{self.controller}"

@@ -228,7 +228,9 @@ def apply(options, directory, figures):
             "    config:\n      retention.ms: 3d\n" for i in range(count)))
         created, checked = {}, {}
         for name in options.binaries:
-            with running(Cluster(options, directory / "apply", name)) as cluster:
+            cluster = Cluster(options, directory / "apply", name)
+            cluster.settings = []  # frequent retention checks of so many logs keep a broker busy
+            with running(cluster):
                 created[name] = [timed(cluster.command("apply", path))]
                 cluster.wait_until_idle()  # the partitions are being opened
                 # With --dry-run, any difference from the file is an error.

@@ -478,9 +478,10 @@ class Bench:
                     continue
                 made[broker.name] = [self.grow(broker, have, count)]
                 broker.wait_until_idle()  # they are being opened
-                for starts in first, later:
-                    broker.stop()
-                    starts[broker.name] = [broker.start()]
+                # Apache's broker takes up to a minute for each start.
+                rounds = 1 if broker.name == "apache" else self.options.rounds
+                starts = [broker.timed_restart() for _ in range(1 + rounds)]
+                first[broker.name], later[broker.name] = starts[:1], starts[1:]
                 work[broker.name] = [broker.wait_until_idle() * 1e6 / count]
                 mb = broker.memory_mb()
                 memory[broker.name] = [mb]

@@ -10,7 +10,7 @@ import subprocess
 import time
 from statistics import median
 
-from brokers import DELETE_DELAY_MS, JVM_OPTS, Baseline, Nodes
+from brokers import DELETE_DELAY_MS, JVM_OPTS, WAIT_S, Baseline, Nodes
 from figures import by_round, columns, storage
 from harness import CACHE, SUPPORT
 from jobs import collect, record_count, require, timed
@@ -18,11 +18,11 @@ from jobs import collect, record_count, require, timed
 PARTITIONS = 16
 VALUE_COUNT = 20000
 KEY_COUNT = 100000
-WARM_UP_ROUNDS = 2
+WARM_UP_ROUNDS = 8
 # Of a paced run, the first fifth does not count.
 WARM_UP_PART = 5
 BACKGROUND_RATE = 20000
-REPLICATED_PARTITIONS, REPLICATED_CLIENTS = 100, 2
+REPLICATED_PARTITIONS, REPLICATED_CLIENTS, REPLICATED_WARM_UP_ROUNDS = 100, 2, 2
 SHARE_SETTINGS = ["share.coordinator.state.topic.replication.factor=1",
                   "share.coordinator.state.topic.min.isr=1"]
 # Apache Kafka's defaults, where the test cluster has smaller values.
@@ -74,7 +74,9 @@ class Topic:
         self.address = broker.tls_address if is_tls else broker.address
         self.configs = workloads.tls_configs if is_tls else []
         self.config_path = workloads.directory / "client.properties"
-        self.config_path.write_text("".join(f"{config}\n" for config in self.configs))
+        # By default, `offsets` waits only seconds for a partition that is still being opened.
+        admin_configs = [*self.configs, f"default.api.timeout.ms={WAIT_S * 1000}"]
+        self.config_path.write_text("".join(f"{config}\n" for config in admin_configs))
         self.kavka("topics", "create", name, "--partitions", partitions, "--wait", *options)
         broker.wait_in_sync(name)
         self.check_stored(0)  # also waits until every log is open
@@ -270,7 +272,7 @@ class Workloads:
         with self.bench.three_nodes("replicated", **NODE_SETTINGS) as clusters:
             contenders = [Nodes(cluster) for cluster in clusters]
             for nodes in contenders:
-                for number in range(WARM_UP_ROUNDS):
+                for number in range(REPLICATED_WARM_UP_ROUNDS):
                     self.replicated_round(nodes, f"warm-up-{number}")
                 nodes.forget(self.options.build / "kavka", "warm-up")
             results = self.bench.rounds(self.replicated_round, contenders)
