@@ -20,7 +20,7 @@ from harness import CACHE, SUPPORT
 from workloads import Workloads
 
 COUNTED_REQUESTS = 2000
-WARM_UP_MB = 300
+WARM_UP_MB, WARM_UP_S = 300, 15
 # Of one CreateTopics request.
 TOPIC_PARTITIONS_MAX = 5000
 # Apache Kafka's start with more takes minutes.
@@ -162,7 +162,10 @@ class Bench:
     def latency(self):
         """One record of 100 B per request at a fixed rate (open loop), acks=1: latency to the
         acknowledgement, and end to end to a consumer."""
-        for rate in (100, 1000, 5000):
+        # Large batches leave the code for small requests uncompiled in a JVM.
+        for broker in self.brokers:
+            self.program("latency", broker, "warm-up-latency", 5000, WARM_UP_S, 100)
+        for rate in (5000, 1000, 100):
             results = self.rounds(lambda broker, topic, rate=rate: self.program(
                 "latency", broker, topic, rate, 3, 100))
             self.latencies(results, f"{rate} records/s")
