@@ -44,9 +44,9 @@ TABLES = {
     "start": [
         START, MEMORY, COMMAND,
         Row("a test with its own broker, from start to cleanup", "one_test", "start, topic"),
-        Row("create 10,000 partitions", "partitions", "10000 partitions"),
-        Row("restart with them", "partitions", "10000 partitions", "later start, to ready"),
-        Row("resident memory with them", "partitions", "10000 partitions", "memory, idle"),
+        Row("create 10,000 partitions", "slope", "10000 partitions"),
+        Row("restart with them", "slope", "10000 partitions", "later start, to ready"),
+        Row("resident memory with them", "slope", "10000 partitions", "memory, idle"),
         Row("restart with 500,000 partitions", "slope", "500000", "later start, to ready"),
         Row("resident memory with them", "slope", "500000", "memory, idle"),
     ],
