@@ -34,7 +34,8 @@ PRODUCE_LZ4 = Row("produce with lz4 (limited by the client)", "lz4", "records pr
 SHARE = Row("consume in a share group", "share", "records consumed in a share group")
 REPLICATED = Row("three replicas, `acks=all`, produce and consume", "replicated",
                  "records produced and consumed")
-TRANSACTION = Row("a transaction of one record", "transactions", "in a transaction of its own")
+TRANSACTION = Row("back-to-back transactions of one record", "transactions",
+                  "in a transaction of its own")
 
 TABLES = {
     "headline": [

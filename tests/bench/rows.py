@@ -17,14 +17,16 @@ import one_test
 from brokers import JVM_OPTS, Apache, Baseline, Broker, Kavka, implementation
 from figures import columns
 from harness import CACHE, SUPPORT
-from workloads import Workloads
+from workloads import NODE_SETTINGS, Workloads
 
 COUNTED_REQUESTS = 2000
-WARM_UP_MB, WARM_UP_S = 300, 15
+WARM_UP_MB, WARM_UP_S, REPLICAS_WARM_UP_S = 300, 15, 45
 # Of one CreateTopics request.
 TOPIC_PARTITIONS_MAX = 5000
 # Apache Kafka's start with more takes minutes.
 APACHE_PARTITIONS_MAX = 10000
+# The wrappers of Apache's tools turn the optimizing compiler off, for a quick start.
+OPTIMIZING_JVM = {**os.environ, "KAFKA_OPTS": "-XX:TieredStopAtLevel=4"}
 
 
 def acknowledged_after(history, us):
@@ -274,13 +276,12 @@ class Bench:
         """Apache's kafka-producer-perf-test and kafka-consumer-perf-test with their default
         settings and records of 100 B; the baseline knows no consumer groups."""
         records = 1000000
-        environment = {**os.environ, "KAFKA_OPTS": "-XX:TieredStopAtLevel=4"}
 
         def run(broker, tool, *args):
             before = broker.cpu_seconds()
             said = subprocess.run([SUPPORT / "apache-bin" / f"kafka-{tool}-perf-test",
                                    "--bootstrap-server", broker.address, *args],
-                                  env=environment, check=True, text=True,
+                                  env=OPTIMIZING_JVM, check=True, text=True,
                                   capture_output=True).stdout
             # The consumer's last column is the rate without the wait for its group.
             found = re.findall(r"([\d.]+) records/sec" if tool == "producer" else r"([\d.]+)$",
@@ -320,7 +321,7 @@ class Bench:
 
         def run(command, topic, **streams):
             begin, before = time.monotonic(), os.times().children_user + os.times().children_system
-            subprocess.run([*command, topic], check=True, **streams)
+            subprocess.run([*command, topic], check=True, env=OPTIMIZING_JVM, **streams)
             now = os.times()
             return {"rate": lines / (time.monotonic() - begin),
                     "cpu_us": (now.children_user + now.children_system - before) * 1e6}
@@ -414,9 +415,9 @@ class Bench:
                 [self.options.build / "bench_latency", c[1].broker, topic, str(rate),
                  str(seconds), "100", str(acks), "3"]))
 
-        with self.three_nodes("replicas") as clusters:
+        with self.three_nodes("replicas", **NODE_SETTINGS) as clusters:
             for c in clusters:
-                measure(c, "warm-up", 5000, 5, -1)
+                measure(c, "warm-up", 5000, REPLICAS_WARM_UP_S, -1)
             for acks, name in (1, "acks=1"), (-1, "acks=all"):
                 results = self.rounds(
                     lambda c, topic, acks=acks: measure(c, topic, 1000, 3, acks), clusters)
