@@ -12,6 +12,8 @@
 /* How long and how often one check looks for new fetches of the voters. */
 #define WATCH_MS 5000
 #define WATCH_INTERVAL_MS 100
+/* A healthy voter catches up several times in this period. */
+#define OVERDUE_MS (5 * FETCH_WAIT_MS)
 /* kavka's broker rejects producers with this much space left, or this part of a small disk. */
 #define RESERVE_BYTES (INT64_C(64) << 20)
 #define RESERVE_DIVISOR 20
@@ -42,16 +44,19 @@ static bool voter_is_current(const struct describe_quorum_response_partition_dat
 }
 
 /* A voter that was stopped a moment ago looks like one between two fetches, so a voter counts only
- * once it has caught up with a fetch that it sent after the check began. */
+ * once it has caught up with a fetch that it sent after the check began. The deadline may leave no
+ * time for that fetch: unless the voters are overdue, that only sets `is_unconfirmed`. */
 static int check_quorum(struct poller *p, const struct describe_quorum_response_partition_data *q,
-			struct ids nodes, struct text_list *obstacles, struct err *err)
+			struct ids nodes, struct text_list *obstacles, bool *is_unconfirmed,
+			struct err *err)
 {
 	int64_t since_ms = quorum_now_ms(q);
 	int64_t end_ms = MIN(clock_mono_ms() + WATCH_MS, p->deadline_ms - FETCH_WAIT_MS);
 
 	for (;;) {
 		int32_t count = q->current_voters_count, majority = count / 2 + 1, left = 0;
-		struct tally behind = {0};
+		int32_t current = 0;
+		struct tally overdue = {0};
 
 		for (int32_t i = 0; i < count; i++) {
 			const struct describe_quorum_response_replica_state *v =
@@ -60,10 +65,12 @@ static int check_quorum(struct poller *p, const struct describe_quorum_response_
 			if (ids_have(nodes, v->replica_id))
 				continue;
 			left++;
-			if (!voter_is_current(q, v, since_ms))
-				tally_add(&behind, &p->arena, "%d", v->replica_id);
+			if (voter_is_current(q, v, since_ms))
+				current++;
+			else if (!voter_is_current(q, v, quorum_now_ms(q) - OVERDUE_MS))
+				tally_add(&overdue, &p->arena, "%d", v->replica_id);
 		}
-		if (left - (int32_t)behind.count >= majority)
+		if (current >= majority)
 			return 0;
 		if (left < majority) {
 			text_list_add(obstacles,
@@ -72,9 +79,12 @@ static int check_quorum(struct poller *p, const struct describe_quorum_response_
 			return 0;
 		}
 		if (clock_mono_ms() >= end_ms) {
+			*is_unconfirmed = left - (int32_t)overdue.count >= majority;
+			if (*is_unconfirmed)
+				return 0;
 			text_list_add(obstacles,
 				      "the quorum would need voters that have not caught up: %s",
-				      tally_text(&behind, &p->arena));
+				      tally_text(&overdue, &p->arena));
 			return 0;
 		}
 		if (client_sleep(p->client, WATCH_INTERVAL_MS) == E_INTERRUPTED)
@@ -207,6 +217,7 @@ int safe_stop_check(struct poller *p, struct view *view, struct ids nodes, struc
 	struct proposal proposal = {.arena = &p->arena};
 	struct full_disks full = {.proposal = &proposal};
 	struct risks risks;
+	bool is_unconfirmed = false;
 	int rc = quorum_poll(p, &quorum, err);
 
 	if (rc == E_UNSUPPORTED)
@@ -220,7 +231,7 @@ int safe_stop_check(struct poller *p, struct view *view, struct ids nodes, struc
 	if (rc == 0)
 		rc = read_disks(p, view->metadata, nodes, &full, err);
 	if (rc == 0 && quorum)
-		rc = check_quorum(p, quorum, nodes, &obstacles, err);
+		rc = check_quorum(p, quorum, nodes, &obstacles, &is_unconfirmed, err);
 	if (rc < 0)
 		return rc;
 	/* The view has aged while the voters were watched. */
@@ -234,5 +245,7 @@ int safe_stop_check(struct poller *p, struct view *view, struct ids nodes, struc
 	if (obstacles.count > 0 && full.dirs.count > 0)
 		text_list_add(&obstacles, "replicas on full disks do not count: %s",
 			      tally_text(&full.dirs, &p->arena));
+	if (obstacles.count == 0 && is_unconfirmed)
+		text_list_add(&obstacles, "no time was left to wait for the voters' next fetch");
 	return obstacles.count > 0 ? err_set(err, E_AGAIN, "%s", obstacles.text) : 0;
 }

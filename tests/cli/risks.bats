@@ -198,3 +198,17 @@ says()
 	kavka lab kill "$(kavka lab status | awk '/ voter / { print $1 }')"
 	run ! kavka wait --once --safe-to-stop 1
 }
+
+@test "risks: a wait that times out blames only a voter that is overdue" {
+	kavka lab reset --quiet
+	kavka lab up 2 --controllers 3 --port 0 --direct --config kavka.shards=1
+	create 1
+	kavka wait --safe-to-stop 2
+	# Too short for a voter's next fetch, like the last check of any longer wait.
+	wait_for 60 says "s: partitions would have no leader" wait --safe-to-stop 1 --timeout 500ms
+	wait_for 60 says "s: no time was left" wait --safe-to-stop 2 --timeout 500ms
+	mapfile -t voters < <(kavka lab status | awk '/ voter / { print $1 }')
+	kavka lab kill "${voters[0]}"
+	wait_for 60 says "not caught up: ${voters[0]}" \
+		wait --safe-to-stop "${voters[1]}" --timeout 500ms
+}
