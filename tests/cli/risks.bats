@@ -209,6 +209,6 @@ says()
 	wait_for 60 says "s: no time was left" wait --safe-to-stop 2 --timeout 500ms
 	mapfile -t voters < <(kavka lab status | awk '/ voter / { print $1 }')
 	kavka lab kill "${voters[0]}"
-	wait_for 60 says "not caught up: ${voters[0]}" \
+	wait_for 60 says "not caught up: ${voters[0]}$" \
 		wait --safe-to-stop "${voters[1]}" --timeout 500ms
 }
