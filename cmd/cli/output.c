@@ -72,3 +72,14 @@ void output_note(const struct run *run, const char *fmt, ...)
 	va_end(args);
 	print_error("%s: %s\n", run->name, text);
 }
+
+void output_warn(const struct run *run, const char *fmt, ...)
+{
+	char text[2048];
+	va_list args;
+
+	va_start(args, fmt);
+	vsnprintf(text, sizeof(text), fmt, args);
+	va_end(args);
+	print_error("%s: warning: %s\n", run->name, text);
+}
