@@ -1,9 +1,8 @@
 """Runs the examples of a release's page with that release's own `pages` module, and prints TAP.
 
-    page.py PAGE [STEP...]     in the release's tree, under tests/support/isolate
+    page.py PAGE     in the release's tree, under tests/support/isolate
 
-Unlike in the release's run, JSON may have gained members, and the page continues after the given
-steps, which are known to differ.
+Unlike in the release's run, JSON may have gained members.
 """
 
 import os
@@ -13,7 +12,7 @@ from pathlib import Path
 
 sys.path.insert(0, "tests/examples")
 import pages
-from shell import DEADLINE_S, KAVKA, Failure
+from shell import KAVKA, Failure
 
 has_same_shape = pages.has_shape
 
@@ -24,24 +23,20 @@ def has_at_least_shape(actual, shown):
     return has_same_shape(actual, shown)
 
 
-def run_page(page, listed, directory):
+def run_page(page, directory):
     # The generated tables describe the release; they are not examples.
     steps = [step for step in pages.steps(page, directory) if "generated tables" not in step[0]]
     print(f"1..{len(steps)}")
-    status = 0
     for number, (title, action) in enumerate(steps, 1):
         name = title.removeprefix(f"{page}:").strip()
-        pages.DEADLINE_S = 0 if name in listed else DEADLINE_S
         try:
             action()
             print(f"ok {number} {name}")
         except Failure as failure:
             output = Path(directory, "output").read_text(errors="replace")
             print(f"not ok {number} {name}", failure, *output.splitlines()[-10:], sep="\n# ")
-            status = 1
-            if name not in listed:
-                break
-    return status
+            return 1
+    return 0
 
 
 def main():
@@ -51,7 +46,7 @@ def main():
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
         Path(directory, "bin").mkdir()
         Path(directory, "bin/kavka").symlink_to(KAVKA)
-        return run_page(sys.argv[1], sys.argv[2:], directory)
+        return run_page(sys.argv[1], directory)
 
 
 sys.exit(main())

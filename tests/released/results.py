@@ -1,4 +1,4 @@
-"""Reads the results of a release's tests, and judges them by the list of differences."""
+"""Reads and counts the results of a release's tests."""
 
 import re
 from dataclasses import dataclass
@@ -6,7 +6,6 @@ from xml.etree import ElementTree
 
 TAP_PLAN = re.compile(r"^1\.\.(\d+)$", re.MULTILINE)
 TAP_RESULT = re.compile(r"(not )?ok (?:\d+ )?(.*?)( # skip\b.*)?")
-DIFFERENCE = re.compile(r"(\S+): (.+)\n\t((?:corrected|text): .+(?:\n\t.+)*)")
 
 
 @dataclass
@@ -18,7 +17,7 @@ class Result:
 
 
 def from_tap(output, status):
-    """A run that breaks off is a failure of its own, so that a listed test cannot hide it."""
+    """A run that breaks off is a failure of its own."""
     results = []
     for line in output.split("\n"):
         if match := TAP_RESULT.fullmatch(line):
@@ -42,31 +41,18 @@ def from_junit(report):
     return results
 
 
-def read_differences(text):
-    """File -> name of a test -> reason."""
-    differences = {}
-    for entry in re.findall(r"^[^#\n].*(?:\n\t.*)*", text, re.MULTILINE):
-        match = DIFFERENCE.fullmatch(entry)
-        if not match:
-            raise ValueError(f"no 'corrected:' or 'text:' reason for the difference\n{entry}")
-        differences.setdefault(match[1], {})[match[2]] = " ".join(match[3].split())
-    return differences
-
-
 class Tally:
-    def __init__(self, differences):
-        self.differences = differences
+    def __init__(self):
         self.passed = self.failed = self.skipped = 0
 
     def add(self, file, result):
         """Counts the result, and returns its report."""
         title = f"{file}: {result.name}"
-        reason = self.differences.get(file, {}).get(result.name)
         if result.passed and not result.skipped:
             self.passed += 1
             return f"ok {title}"
-        if result.skipped or reason:
+        if result.skipped:
             self.skipped += 1
-            return f"ok {title} # skip {reason or 'by the test'}"
+            return f"ok {title} # skip"
         self.failed += 1
         return "\n# ".join([f"not ok {title}", *result.details.splitlines()])

@@ -1,37 +1,51 @@
 #!/usr/bin/env python3
 """Broken if this fails: a break of released behavior passes unnoticed."""
 
+import tempfile
 import unittest
+from pathlib import Path
 
+import edits
 import results
 
-LISTED = "# comment\n\na.bats: help: fits\n\ttext: it has a\n\tnew line\n"
+
+def edited(text, differences):
+    with tempfile.TemporaryDirectory() as tree:
+        Path(tree, "a.bats").write_text(text)
+        edits.apply(differences, Path(tree))
+        return Path(tree, "a.bats").read_text()
 
 
-def judge(output, status, file="a.bats"):
-    tally = results.Tally(results.read_differences(LISTED))
+def judge(output, status):
+    tally = results.Tally()
     for result in results.from_tap(output, status):
-        tally.add(file, result)
+        tally.add("a.bats", result)
     return tally.passed, tally.failed, tally.skipped
 
 
 class Results(unittest.TestCase):
-    def test_only_a_listed_test_may_fail(self):
-        self.assertEqual(judge("1..2\nok 1 x\nnot ok 2 help: fits\n# why\n", 1), (1, 0, 1))
-        self.assertEqual(judge("1..1\nnot ok 1 help: fits twice\n", 1), (0, 1, 0))
-        self.assertEqual(judge("1..1\nnot ok 1 help: fits\n", 1, "b.bats"), (0, 1, 0))
+    def test_no_test_may_fail(self):
+        self.assertEqual(judge("1..2\nok 1 x\nnot ok 2 help: fits\n# why\n", 1), (1, 1, 0))
 
     def test_a_skipped_test_has_not_passed(self):
         self.assertEqual(judge("1..1\nok 1 x # skip no fish\n", 0), (0, 0, 1))
 
     def test_an_incomplete_run_fails(self):
-        self.assertEqual(judge("1..2\nnot ok 1 help: fits\n", 1), (0, 1, 1))
+        self.assertEqual(judge("1..2\nnot ok 1 help: fits\n", 1), (0, 2, 0))
         self.assertEqual(judge("ok x\n", 137), (1, 1, 0))
         self.assertEqual(judge("", 0), (0, 1, 0))
 
-    def test_a_difference_needs_a_reason_of_a_known_kind(self):
-        for text in "a.bats: x\n", "a.bats: x\n\tflaky: sometimes\n":
-            self.assertRaises(ValueError, results.read_differences, text)
+    def test_a_difference_replaces_only_its_text(self):
+        differences = "# c\n\na.bats: text: x\n-b\n--c\n+d\n\na.bats: corrected: y\n-e\n"
+        self.assertEqual(edited("a b\n-c e\n", differences), "a d \n")
+
+    def test_a_difference_matches_exactly_once(self):
+        for text in "a", "b b":
+            self.assertRaises(ValueError, edited, text, "a.bats: text: x\n-b\n+c\n")
+
+    def test_a_difference_needs_a_text_and_a_reason_of_a_known_kind(self):
+        for differences in "a.bats: text: x\n", "a.bats: flaky: x\n-b\n", "-b\n+c\n":
+            self.assertRaises(ValueError, edited, "b", differences)
 
     def test_errors_in_a_junit_report_are_failures(self):
         report = '<s><testcase name="a"/><testcase name="b"><error/></testcase></s>'
