@@ -55,7 +55,7 @@ use_tools()
 	export BATS_TEST_TIMEOUT=${TEST_TIMEOUT_S:-600}
 }
 
-# improvement: the test is of something Apache's tools do not do; listed in README.md.
+# improvement: the test is of something Apache's tools do not do.
 improvement()
 {
 	[ "$TOOLS" = kavka ] || skip "a stated improvement over Apache's tool"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# What kavka's commands do beyond Apache's: the improvements listed in tests/cli/README.md.
+# What kavka's commands do beyond Apache's.
 
 load common
 
