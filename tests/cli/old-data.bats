@@ -19,6 +19,7 @@ setup()
 teardown()
 {
 	node_end KILL 1 2 zookeeper
+	[ ! -d state ] || lab reset --quiet
 	[ ! -d registry ] || "$support_dir/schema-registry" stop registry
 	"$support_dir/kavka-broker" kill "$BATS_TEST_TMPDIR/broker"
 }
@@ -252,6 +253,42 @@ zookeeper_mode_opens()
 	start_old log.retention.ms=-1
 	old producer t <<<b
 	records_are t "a b"
+}
+
+# cluster_of_0_6_0_opens crashed|stopped
+cluster_of_0_6_0_opens()
+{
+	tar --strip-components 1 -xf "$BATS_TEST_DIRNAME/old-data/0.6.0.tar.xz" "$1"
+	zookeeper_configure
+	node_start zookeeper 1 2
+	wait_for 120 isr_is 1 2
+	config_has topics t cleanup.policy=compact
+	old producer t --key d --value d
+	records_are t "a b c d"
+	run -1 grep -E 'in-sync-time|rebuil|ERROR' 1.log 2.log
+	mkdir t-0
+	mv 2/?/*-stray.log t-0/00000000000000000000.log
+	[ "$("$KAVKA_BIN" cat t-0 | xargs)" = "b c" ]
+}
+
+@test "old data: in-sync times, snapshots with a lineage and a stray file, after a clean stop" {
+	cluster_of_0_6_0_opens stopped
+}
+
+@test "old data: in-sync times, snapshots with a lineage and a stray file, after a crash" {
+	cluster_of_0_6_0_opens crashed
+}
+
+lab()
+{
+	XDG_STATE_HOME=$PWD/state XDG_CONFIG_HOME=$PWD/config timeout 120 "$KAVKA_BIN" lab "$@" 3>&-
+}
+
+@test "old data: a class keeps its recorded passes" {
+	"$KAVKA_BIN" help lab >/dev/null 2>&1 || skip "a build without the extras"
+	lab up 1 --port 0 --students 2
+	tar --strip-components 1 -xf "$BATS_TEST_DIRNAME/old-data/0.6.0.tar.xz" class
+	[ "$(lab grade homework.txt --json | jq -r .status | xargs)" = "complete incomplete" ]
 }
 
 # Segments that are older than Kafka 0.11 are sent as they are.

@@ -39,3 +39,7 @@ replay()
 @test "releases: the command lines that 4450c039 added" {
 	replay 4450c039
 }
+
+@test "releases: the command lines that aac56ff3 added" {
+	replay aac56ff3
+}
