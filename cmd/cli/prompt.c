@@ -4,6 +4,7 @@
 
 #include "base/lazy.h"
 #include "base/mem.h"
+#include "base/utf8_locale.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -30,6 +31,7 @@
 	X(rl_mark) \
 	X(rl_last_func) \
 	X(rl_bind_key) \
+	X(rl_variable_bind) \
 	X(rl_variable_value) \
 	X(rl_insert) \
 	X(rl_ding) \
@@ -202,12 +204,35 @@ static void history_add(struct prompt *p, const char *line)
 
 /* ---- Opening and closing ------------------------------------------------------------------ */
 
+/* In the C locale, which also stands in for one that is not installed, readline takes the bytes of
+ * a non-ASCII character for Meta keys. Assume a UTF-8 terminal there.
+ *
+ * readline resets the global locale from the environment, which child processes must inherit
+ * unchanged, so this sets the thread's. The inputrc is read later and overrides the variables. */
+static void prompt_default_to_utf8(void)
+{
+	const char *name = setlocale(LC_CTYPE, "");
+
+	if (name && strcmp(name, "C") != 0 && strcmp(name, "POSIX") != 0)
+		return;
+	if (utf8_locale())
+		uselocale(utf8_locale());
+	rl.rl_variable_bind("input-meta", "on");
+	rl.rl_variable_bind("output-meta", "on");
+	rl.rl_variable_bind("convert-meta", "off");
+}
+
 static int prompt_load(struct err *err)
 {
+	int rc;
+
 	if (rl.rl_callback_read_char)
 		return 0;
-	return lazy_load("libreadline.so.8", "libreadline8", readline_names,
-			 ARRAY_LEN(readline_names), &rl, err);
+	rc = lazy_load("libreadline.so.8", "libreadline8", readline_names,
+		       ARRAY_LEN(readline_names), &rl, err);
+	if (rc == 0)
+		prompt_default_to_utf8();
+	return rc;
 }
 
 static void prompt_closed(uv_handle_t *handle)

@@ -1,28 +1,16 @@
 #include "output/text_width.h"
 
 #include "base/utf8.h"
+#include "base/utf8_locale.h"
 #include "output/escape.h"
 #include "output/print.h"
 
-#include <locale.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 #include <wchar.h>
 
 /* For a terminal that does not report its size. */
 #define TERMINAL_WIDTH_DEFAULT 80
-
-/* NULL if the system has none. */
-static locale_t utf8_locale(void)
-{
-	static const char *const names[] = {"C.UTF-8", "en_US.UTF-8"};
-	static locale_t locale;
-	static size_t tried_count;
-
-	while (!locale && tried_count < ARRAY_LEN(names))
-		locale = newlocale(LC_CTYPE_MASK, names[tried_count++], NULL);
-	return locale;
-}
 
 /* Of one valid character that is not ASCII. */
 static size_t character_width(const char *bytes, size_t len)

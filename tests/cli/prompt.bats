@@ -86,6 +86,50 @@ screen_is()
 	out $'zero\none\ntwo'
 }
 
+# types_with VARIABLE=VALUE...: the producer, with only these locale variables.
+types_with()
+{
+	"$KAVKA_BIN" topics create "$T" -b "$BROKER" --quiet --if-not-exists
+	types_in env -u LANG -u LC_ALL -u LC_CTYPE "$@" kafka-console-producer \
+		--bootstrap-server "$BROKER" --topic "$T"
+	sees ">"
+}
+
+# sends TEXT: Enter makes it the topic's last record.
+sends()
+{
+	keys Enter
+	wait_for 20 ends_with ">"
+	keys C-d
+	sees_like '*\[exit 0\]'
+	[ "$(got "$T" | tail -n 1)" = "$1" ]
+}
+
+@test "prompt: UTF-8 is typed and erased by character without a UTF-8 locale" {
+	local setting
+
+	improvement
+	printf '%s\n' '"\C-t": "!"' >inputrc
+	for setting in LANG= LANG=C LC_ALL=POSIX LANG=xx_XX.UTF-8 LANG=C.UTF-8; do
+		types_with "$setting" INPUTRC=inputrc
+		text "ü$setting é日"
+		sees ">ü$setting é日"
+		keys BSpace M-b C-t
+		sees ">ü$setting !é"
+		sends "ü$setting !é"
+	done
+}
+
+@test "prompt: in an 8-bit locale, each byte is a character" {
+	improvement
+	localedef -i de_DE -f ISO-8859-1 ./latin1
+	types_with LOCPATH="$PWD" LANG=latin1
+	text "aü" # three bytes
+	keys BSpace b c
+	sees_like '>a*c'
+	sends $'a\xc3bc'
+}
+
 @test "prompt: Ctrl-C ends Apache's name, exit 130; what was typed before is sent" {
 	put "$T" <<<zero
 	types_in kafka-console-producer --bootstrap-server "$BROKER" --topic "$T"

@@ -1,7 +1,7 @@
 #include "cmd/connect/postgres/sink/table.h"
 
-#include "base/os/thread_locale.h"
 #include "base/say.h"
+#include "base/utf8_locale.h"
 #include "cmd/connect/config.h"
 #include "cmd/connect/postgres/jdbc_session.h"
 
@@ -138,7 +138,7 @@ static const char *name_lower(const char *name, struct arena *arena)
 	enum { DOTTED_I = 0x130, DOT_ABOVE = 0x307, SIGMA = 0x3a3, FINAL_SIGMA = 0x3c2 };
 	wchar_t from[IDENTIFIER_BYTES_MAX + 1] = {0}, to[2 * IDENTIFIER_BYTES_MAX + 1] = {0};
 	char text[IDENTIFIER_BYTES_MAX + 1] = "";
-	locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+	locale_t utf8 = utf8_locale();
 
 	if (!utf8)
 		return name;
@@ -157,7 +157,6 @@ static const char *name_lower(const char *name, struct arena *arena)
 	}
 	is_valid = is_valid && wcstombs(text, to, IDENTIFIER_BYTES_MAX) != (size_t)-1;
 	uselocale(before);
-	freelocale(utf8);
 	return is_valid ? arena_strdup(arena, text) : name;
 }
 
