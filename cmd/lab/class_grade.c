@@ -3,6 +3,7 @@
  * A step passes if the cluster shows it now, or did in an earlier run (class_record.c): nothing
  * that a student reports is read. Checks run with the student's credentials, so they see what the
  * student sees and can do no more, and only those run that cannot change the student's work.
+ * A recorded pass is checked again, only to report it if it no longer holds.
  *
  * A step that leaves no lasting evidence is not graded; see step_exemption(). A step whose checks
  * only require that something is absent would pass for a student who has done nothing, so it also
@@ -32,6 +33,7 @@ struct grade {
 	const struct student *student;
 	unsigned step_count;
 	enum step_result results[LESSON_STEPS_MAX];
+	enum step_result current[LESSON_STEPS_MAX]; /* disregarding the step's recorded pass */
 	const char *messages[LESSON_STEPS_MAX];
 	const char *passed_at[LESSON_STEPS_MAX]; /* NULL: no pass is recorded */
 	struct class_ids ids;
@@ -43,6 +45,7 @@ struct rubric {
 	const char *operand; /* its name, number or path, as given */
 	unsigned step_count, graded_count;
 	bool is_single_step; /* --step, which judges only the present state */
+	bool is_dry_run;     /* no pass is recorded */
 	bool is_graded[LESSON_STEPS_MAX];
 	bool needs_previous[LESSON_STEPS_MAX];
 	const char *exemptions[LESSON_STEPS_MAX]; /* why a step is not graded; may be NULL */
@@ -217,36 +220,45 @@ static void step_check(const struct lesson_step *step, const struct lab *view,
 		lesson_check(step, view, NULL, view->arena, out);
 }
 
-/* Sets the result of a graded step. `previous` is the last one before it, from 1. Returns whether
+/* Sets the results of a graded step. `previous` is the last one before it, from 1. Returns whether
  * it has seen a pass that is worth recording. */
 static bool grade_step(struct grade *grade, struct arena *a, const struct rubric *rubric,
 		       const struct lesson *lesson, const struct lab *view, unsigned i,
 		       unsigned previous)
 {
-	enum step_result before = previous ? grade->results[previous - 1] : STEP_UNGRADED;
-	struct lesson_verdict verdict;
+	const enum step_result before = previous ? grade->results[previous - 1] : STEP_UNGRADED;
+	const bool stays_passed = grade->passed_at[i] && !rubric->is_single_step;
+	/* After an inconclusive check, each further one might wait for its timeout, too. One that
+	 * merely repeated a recorded pass must not keep new work from being graded. */
+	const bool is_skipped =
+		before == STEP_UNKNOWN ||
+		(stays_passed && previous && grade->current[previous - 1] == STEP_UNKNOWN);
+	struct lesson_verdict verdict = {0};
 
 	if (before == STEP_FAILED && rubric->needs_previous[i]) {
-		grade->results[i] = STEP_FAILED;
+		grade->results[i] = grade->current[i] = STEP_FAILED;
 		grade->messages[i] = arena_printf(a, "It requires step %u.", previous);
-	} else if (grade->passed_at[i] && !rubric->is_single_step) {
-		grade->results[i] = STEP_PASSED;
-		grade->messages[i] = arena_printf(a, "It passed at %s.", grade->passed_at[i]);
-	} else if (before == STEP_UNKNOWN) {
-		/* Each further check might wait for its timeout, too. */
-		grade->results[i] = STEP_UNKNOWN;
+		return false;
+	}
+	if (is_skipped) {
+		grade->current[i] = STEP_UNKNOWN;
 		grade->messages[i] = grade->messages[previous - 1];
 	} else {
 		step_check(&lesson->steps[i], view, &verdict);
-		grade->results[i] = verdict.is_inconclusive ? STEP_UNKNOWN : STEP_FAILED;
+		grade->current[i] = verdict.is_inconclusive ? STEP_UNKNOWN : STEP_FAILED;
 		if (verdict.is_ok || verdict.is_unanswered)
-			grade->results[i] = STEP_PASSED;
+			grade->current[i] = STEP_PASSED;
 		grade->messages[i] = arena_strdup(a, verdict.found);
-		/* An expected failure may be an outage, and an absence alone proves no work. */
-		return grade->results[i] == STEP_PASSED && !verdict.is_inconclusive &&
-		       (before == STEP_PASSED || step_has_evidence(&lesson->steps[i]));
 	}
-	return false;
+	grade->results[i] = stays_passed ? STEP_PASSED : grade->current[i];
+	if (stays_passed && grade->current[i] == STEP_FAILED)
+		grade->messages[i] = arena_printf(a, "It passed at %s. It fails now: %s",
+						  grade->passed_at[i], verdict.found);
+	else if (stays_passed)
+		grade->messages[i] = arena_printf(a, "It passed at %s.", grade->passed_at[i]);
+	/* An expected failure may be an outage, and an absence alone proves no work. */
+	return grade->current[i] == STEP_PASSED && !verdict.is_inconclusive &&
+	       (before == STEP_PASSED || step_has_evidence(&lesson->steps[i]));
 }
 
 static int grade_steps(struct grade *grade, struct arena *a, const struct rubric *rubric,
@@ -262,7 +274,9 @@ static int grade_steps(struct grade *grade, struct arena *a, const struct rubric
 		grade->messages[i] = rubric->exemptions[i];
 		rc = class_record_read(view, record, passed_at, err);
 		if (rc == 0 && rubric->is_graded[i]) {
-			if (grade_step(grade, a, rubric, lesson, view, i, previous) && !*passed_at)
+			bool has_passed = grade_step(grade, a, rubric, lesson, view, i, previous);
+
+			if (has_passed && !*passed_at && !rubric->is_dry_run)
 				rc = class_record_write(view, record, passed_at, err);
 			previous = i + 1;
 		}
@@ -379,6 +393,42 @@ static void grades_note_undone(const struct run *run, const struct grade *grades
 	}
 }
 
+/* "ann, bob": the students whose recorded pass of the step has this current result. */
+static const char *grades_recorded_users(struct arena *a, const struct grade *grades,
+					 unsigned count, unsigned step, enum step_result current)
+{
+	struct out text;
+
+	out_init(&text, SIZE_MAX / 2);
+	for (const struct grade *grade = grades; grade < grades + count; grade++)
+		if (grade->results[step] == STEP_PASSED && grade->current[step] == current)
+			out_printf(&text, "%s%s", text.len ? ", " : "", grade->student->user);
+
+	const char *users = text.len ? arena_strndup(a, (const char *)text.data, text.len) : NULL;
+
+	out_fini(&text);
+	return users;
+}
+
+static void grades_report_outdated(const struct run *run, struct arena *a,
+				   const struct grade *grades, unsigned count)
+{
+	for (unsigned step = 0; step < grades->step_count; step++) {
+		const char *failed = grades_recorded_users(a, grades, count, step, STEP_FAILED);
+		const char *unknown = grades_recorded_users(a, grades, count, step, STEP_UNKNOWN);
+
+		if (failed)
+			output_warn(run,
+				    "step %u of %s stays passed, but fails now for %s (--step %u "
+				    "grades the present state)",
+				    step + 1, grades->lesson, failed, step + 1);
+		if (unknown)
+			output_note(run,
+				    "step %u of %s stays passed, but cannot be checked now for %s",
+				    step + 1, grades->lesson, unknown);
+	}
+}
+
 /* ---- Output -----------------------------------------------------------------------------------
  */
 
@@ -418,6 +468,7 @@ static void grade_print_json(const struct grade *grade)
 		json_out_text(&j, "result", step_result_names[grade->results[i]]);
 		json_out_text(&j, "message", grade->messages[i]);
 		json_out_text(&j, "passedAt", grade->passed_at[i]);
+		json_out_text(&j, "currentResult", step_result_names[grade->current[i]]);
 		json_out_close(&j, '}');
 	}
 	json_out_close(&j, ']');
@@ -544,6 +595,7 @@ static int lesson_grade(const struct run *run, const struct lab *lab, const stru
 			return rc;
 	}
 	grades_note_undone(run, grades + *count, roster->count);
+	grades_report_outdated(run, lab->arena, grades + *count, roster->count);
 	*count += roster->count;
 	return 0;
 }
@@ -591,6 +643,7 @@ int lab_grade_run(struct run *run, void *data)
 
 		rc = rubric_make(&rubric, &lab, lessons.items[i], roster.students[0].user,
 				 args->step, &err);
+		rubric.is_dry_run = args->dry_run;
 		if (rc == 0)
 			rc = lesson_grade(run, &lab, &rubric, &roster, grades, &count, &err);
 	}

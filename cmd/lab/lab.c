@@ -95,6 +95,7 @@ static const struct opt grade_opts[] = {
 	{"step", OPT_INT, AT(step), .arg = "number", .min = 1, .max = INT32_MAX,
 	 .summary = "Grade only this step, even if it is transient",
 	 .help = "Grade only this step, by its present state, even if its evidence is transient."},
+	{"dry-run", OPT_FLAG, AT(dry_run), .help = "Show the grades without recording any pass."},
 	OPT_END,
 };
 

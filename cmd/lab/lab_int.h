@@ -62,7 +62,7 @@ struct lab_args {
 	const char *answer, *typed, *students, *listen;
 	int64_t brokers, controllers, first_id, port, lines, step;
 	bool no_profile, direct, kavka, secure, registry, tiered;
-	bool follow, warnings, draw, list, check, remove, shows_apache;
+	bool follow, warnings, draw, list, check, remove, shows_apache, dry_run;
 };
 
 /* The options that shape a new lab, for the tables of `lab up` and `kavka run`. */

@@ -282,6 +282,30 @@ results()
 	[ "$(results stays.txt student01)" = "failed failed" ]
 }
 
+@test "course: a dry run records nothing, and a recorded pass that fails now is named" {
+	local user
+
+	{
+		echo "title: Early"
+		step "topics list" "1 line with {prefix}clean"
+		step "consumer {prefix}clean --from-beginning --exit" "no line with spam"
+	} >early.txt
+	for user in $(students 3); do
+		as "$user" topics create "$user.clean" --wait
+	done
+	[ "$(results early.txt student01 --dry-run)" = "passed passed" ]
+	as teacher lab grade early.txt student02 student03
+	run -0 --separate-stderr as teacher lab grade early.txt student02 student03
+	err ""
+	for user in $(students 2); do
+		as "$user" producer "$user.clean" <<<spam
+	done
+	run -0 --separate-stderr as teacher lab grade early.txt student0{1,2,3} --json --quiet
+	err_has "warning: step 2 of early.txt stays passed, but fails now for student02 ("
+	[ "$(jq -r '.steps[1] | .result + "/" + .currentResult' <<<"$output" | xargs)" = \
+		"failed/failed passed/failed passed/passed" ]
+}
+
 @test "course: an assignment and its file share their passes, but two equal steps do not" {
 	{
 		echo "title: Twice"

@@ -70,6 +70,18 @@ function lessonColumn({ lesson, steps }) {
 	return [lesson, (student) => student.done[lesson] ?? 0, steps ? bar : String];
 }
 
+/* The recorded passes that no longer hold. */
+const outdatedSteps = ({ steps }) =>
+	steps
+		.filter(({ result, currentResult }) => result === "passed" && currentResult === "failed")
+		.map(({ step }) => step);
+
+function gradeStatus(grade) {
+	const steps = outdatedSteps(grade);
+
+	return steps.length ? `${grade.status} (failing now: step ${steps.join(", ")})` : grade.status;
+}
+
 function gradeTable({ ids }) {
 	return table({
 		label: "Grades",
@@ -78,7 +90,7 @@ function gradeTable({ ids }) {
 			["Lesson", (grade) => grade.lesson],
 			["Name", (grade) => grade.name],
 			["Passed", (grade) => `${grade.passed}/${grade.graded}`],
-			["Status", (grade) => grade.status],
+			["Status", gradeStatus],
 			...ids.map(({ title }, i) => [title, (grade) => grade.ids[i].value, String, "minor"]),
 		],
 	});
@@ -86,19 +98,21 @@ function gradeTable({ ids }) {
 
 /* Fills `node` while it is on the page. Each student has a command of their own, since a whole class
  * may exceed the time limit of one. */
-async function showGrades(node, lessons, students) {
+async function showGrades(node, lessons, students, options) {
 	const status = el("p.rest", { role: "status" }, "Grading…");
 	const grades = [];
 	let list = null;
 
-	node.append(el("h2", "Grades"), status);
+	node.append(el("h2", options["dry-run"] ? "Grades (preview, not recorded)" : "Grades"), status);
 	for (const { lesson } of lessons) {
 		for (const { user } of students) {
 			if (!node.isConnected) return;
 			/* A grade with the status "unknown" comes with a failure. */
-			const result = await run({ command: "lab grade", arguments: [lesson, user] }).catch(
-				(problem) => problem,
-			);
+			const result = await run({
+				command: "lab grade",
+				arguments: [lesson, user],
+				options,
+			}).catch((problem) => problem);
 			const grade = result.output?.[0];
 
 			if (!grade) {
@@ -117,9 +131,10 @@ export function classView() {
 	const error = el("p.error", { role: "alert" });
 	const place = el("div");
 	const limitAll = button("Limit partitions", () => limitPartitions(null, load));
-	const grading = button("Grade", toggleGrades);
+	const grading = button("Grade", () => toggleGrades({}));
+	const preview = button("Preview grades", () => toggleGrades({ "dry-run": true }));
 	const grades = el("div");
-	const buttons = el("div.buttons", grading, limitAll);
+	const buttons = el("div.buttons", preview, grading, limitAll);
 	const timer = setInterval(() => pending === 0 && load(), REFRESH_MS);
 	let lessons = null;
 	let students = [];
@@ -131,12 +146,13 @@ export function classView() {
 	const assigned = () => lessons.filter((lesson) => lesson.assigned);
 
 	/* Only on request: this view may be on the projector. */
-	function toggleGrades() {
+	function toggleGrades(options) {
 		if (grades.firstChild) grades.replaceChildren();
-		else showGrades(grades.appendChild(el("section")), assigned(), students);
-		place.hidden = Boolean(grades.firstChild);
+		else showGrades(grades.appendChild(el("section")), assigned(), students, options);
+		place.hidden = preview.hidden = Boolean(grades.firstChild);
 		setText(grading, place.hidden ? "Hide grades" : "Grade");
-		shellShow(place.hidden ? { command: "lab grade" } : order);
+		shellShow(place.hidden ? { command: "lab grade", options } : order);
+		grading.focus();
 	}
 
 	function actions(user) {
@@ -194,6 +210,7 @@ export function classView() {
 			setText(error, "");
 			limitAll.hidden = false;
 			grading.hidden = assigned().length === 0 && !place.hidden;
+			preview.hidden = grading.hidden || place.hidden;
 			draw();
 		} catch (problem) {
 			setText(error, problem.message);
@@ -201,7 +218,7 @@ export function classView() {
 		pending--;
 	}
 
-	limitAll.hidden = grading.hidden = true;
+	limitAll.hidden = grading.hidden = preview.hidden = true;
 	shellShow(order);
 	load();
 	return {
