@@ -159,6 +159,29 @@ static int profile_words(const struct run *run, unsigned min, unsigned max, stru
 	return 0;
 }
 
+/* Notes a variable that keeps commands from using the profile that is presented as current. */
+static void profile_note_override(const struct run *run, const char *name)
+{
+	const char *servers = getenv(BOOTSTRAP_VARIABLE), *other = getenv(PROFILE_VARIABLE);
+
+	if (servers && *servers)
+		output_note(run, BOOTSTRAP_VARIABLE " is set: commands use %s, not profile %s",
+			    servers, name);
+	else if (other && *other && strcmp(other, name) != 0)
+		output_note(run, PROFILE_VARIABLE " is set: commands use profile %s, not %s", other,
+			    name);
+}
+
+static int profile_make_current(const struct run *run, struct profiles *p, const char *name,
+				struct err *err)
+{
+	int rc = profiles_use(p, name, err);
+
+	if (rc == 0)
+		profile_note_override(run, name);
+	return rc;
+}
+
 /* Opens the file, does `change` to it and saves it. */
 static int profile_change(struct run *run, const struct profile_args *args,
 			  int (*change)(struct run *run, const struct profile_args *args,
@@ -295,7 +318,7 @@ static int add_change(struct run *run, const struct profile_args *args, struct p
 	if (rc == 0)
 		rc = profile_fill(run, args, p, err);
 	if (rc == 0 && (args->use || is_first))
-		rc = profiles_use(p, name, err);
+		rc = profile_make_current(run, p, name, err);
 	if (rc == 0)
 		output_say("Added profile %s%s.\n", name,
 			   args->use || is_first ? ", the current one now" : "");
@@ -367,7 +390,7 @@ static int import_cluster(void *ctx, struct imported_cluster *c, struct err *err
 			rc = profiles_set(im->profiles, name, prop->key, prop->value, err);
 	}
 	if (rc == 0 && use)
-		rc = profiles_use(im->profiles, name, err);
+		rc = profile_make_current(im->run, im->profiles, name, err);
 	if (rc < 0)
 		return rc;
 	if (c->unsupported)
@@ -432,7 +455,7 @@ static int use_change(struct run *run, const struct profile_args *args, struct p
 		      struct err *err)
 {
 	(void)args;
-	return profiles_use(p, run->words[0], err);
+	return profile_make_current(run, p, run->words[0], err);
 }
 
 static int profile_use(struct run *run, void *args)
@@ -528,6 +551,8 @@ static int profile_list(struct run *run, void *data)
 	else if (g.row_count == 0)
 		output_note(run, "%s has no profiles yet (kavka profile add creates one)",
 			    profiles_path(p));
+	if (current)
+		profile_note_override(run, current);
 	profiles_free(p);
 	return EXIT_OK;
 }
@@ -582,6 +607,8 @@ static int profile_show(struct run *run, void *data)
 				    "a profile name is required: there is no current profile");
 		if (rc == 0)
 			show_print(&run->arena, name, &props, args->secrets, format);
+		if (rc == 0 && str_is(str_of(profile_in_effect(p)), name))
+			profile_note_override(run, name);
 	}
 	profiles_free(p);
 	props_fini(&props);
@@ -602,6 +629,9 @@ static int profile_current(struct run *run, void *args)
 		print_text("%s\n", name);
 	else
 		err_set(&err, E_NOT_FOUND, "no profile is current (kavka profile use NAME)");
+	/* A shell prompt captures the name, and would repeat the note on every line. */
+	if (name && print_to_terminal())
+		profile_note_override(run, name);
 	profiles_free(p);
 	return name ? EXIT_OK : help_failure(run, &err);
 }

@@ -233,6 +233,25 @@ asks()
 	expect 5
 }
 
+@test "own: profile commands note a variable that overrides the current profile" {
+	export XDG_CONFIG_HOME=$PWD/config
+	"$KAVKA_BIN" profile add other -b "$BROKER"
+	for words in "add test -b $BROKER --use" "use test" list show "show test"; do
+		# shellcheck disable=SC2086
+		KAVKA_BOOTSTRAP_SERVERS=$BROKER run -0 --separate-stderr "$KAVKA_BIN" profile $words
+		err_has "KAVKA_BOOTSTRAP_SERVERS is set: commands use $BROKER, not profile test"
+	done
+	for words in "show other" current "use test --quiet"; do
+		# shellcheck disable=SC2086
+		KAVKA_BOOTSTRAP_SERVERS=$BROKER run -0 --separate-stderr "$KAVKA_BIN" profile $words
+		err ""
+	done
+	KAVKA_PROFILE=other run -0 --separate-stderr "$KAVKA_BIN" profile use test
+	err_has "KAVKA_PROFILE is set: commands use profile other, not test"
+	KAVKA_PROFILE=other run -0 --separate-stderr "$KAVKA_BIN" profile list
+	err ""
+}
+
 @test "own: a date that does not exist is refused by every command, and deletes nothing" {
 	local day=2026-18-12
 
