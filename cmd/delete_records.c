@@ -6,6 +6,7 @@
 #include "cmd/cli/output.h"
 #include "cmd/cli/risks.h"
 #include "cmd/cli/subcommands.h"
+#include "cmd/cli/zoneless.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
@@ -267,6 +268,38 @@ static int topics_before(struct client *c, struct place before, struct position 
 	return rc;
 }
 
+/* Refuses a time that was evidently taken from the local clock, if it deletes more as UTC. A time
+ * in the past may well be meant as UTC, and scripts rely on that. */
+static int before_check_zone(struct run *run, const char *text, struct client *c,
+			     const struct position *items, size_t count, struct err *err)
+{
+	struct zoneless time;
+	int64_t excess;
+
+	if (!zoneless_parse(&run->arena, text, &time))
+		return 0;
+
+	int rc = zoneless_count_excess(&time, c, items, count, &excess, err);
+
+	if (rc < 0 && !time.is_future_only_as_utc && rc != E_INTERRUPTED) {
+		*err = (struct err){0}; /* only the note depends on the count */
+		return 0;
+	}
+	if (rc < 0 || excess == 0)
+		return rc;
+
+	const char *effect = arena_printf(
+		&run->arena, "covers up to %" PRId64 " more record%s than as local time; %s",
+		excess, excess == 1 ? "" : "s", time.advice);
+
+	if (time.is_future_only_as_utc)
+		return err_set(err, E_INVALID,
+			       "nothing was deleted: as UTC, %s lies in the future and %s", text,
+			       effect);
+	output_note(run, "%s is read as UTC, and %s", text, effect);
+	return 0;
+}
+
 static int topics_read(struct run *run, const struct delete_records_args *args, struct client *c,
 		       struct position **out, size_t *count, struct err *err)
 {
@@ -332,7 +365,9 @@ static int topics_read(struct run *run, const struct delete_records_args *args, 
 		if (*count == 0 || position_cmp(&(*out)[*count - 1], &(*out)[i]) != 0)
 			(*out)[(*count)++] = (*out)[i];
 	rc = before_parse(run, args->before, &before, err);
-	return rc < 0 ? rc : topics_before(c, before, *out, *count, err);
+	if (rc == 0)
+		rc = topics_before(c, before, *out, *count, err);
+	return rc < 0 ? rc : before_check_zone(run, args->before, c, *out, *count, err);
 }
 
 /* ---- The requests ------------------------------------------------------------------------- */
@@ -721,18 +756,43 @@ static int delete_warn(const struct deletion *d, struct err *err)
 	return risks_warn(d->run, d->connection->client, &proposal, err);
 }
 
-static int purge_confirm(struct run *run, const struct delete_records_args *args, struct err *err)
+/* Prints nothing if the count is unknown. Fails only if it is interrupted. */
+static int purge_print_count(const struct deletion *d)
 {
-	struct arena *a = &run->arena;
+	struct position *starts = admin_log_bounds(&d->run->arena, d->items, d->count);
+	struct admin_batch batch;
+	int64_t count = 0;
+	int rc;
+
+	admin_batch_init(&batch, d->connection->client, true);
+	rc = admin_batch_offsets(&batch, starts, d->count, false, NULL, NULL);
+	admin_batch_fini(&batch);
+	if (rc < 0)
+		return rc == E_INTERRUPTED ? rc : 0;
+	for (size_t i = 0; i < d->count; i++) {
+		if (d->items[i].error || starts[i].error)
+			return 0;
+		count += MAX(d->items[i].offset - starts[i].offset, (int64_t)0);
+	}
+	print_error("This deletes up to %" PRId64 " record%s.\n", count, count == 1 ? "" : "s");
+	return 0;
+}
+
+static int purge_confirm(const struct deletion *d, const struct delete_records_args *args,
+			 struct err *err)
+{
+	struct arena *a = &d->run->arena;
+	struct zoneless time;
 	const char *what = "all records", *names = args->topics.items[0];
 
 	if (args->yes || args->dry_run || !confirm_is_possible())
 		return 0;
-	if (opt_given(run, "before"))
-		what = arena_printf(a, "the records before %s", args->before);
+	if (opt_given(d->run, "before"))
+		what = arena_printf(a, "the records before %s%s", args->before,
+				    zoneless_parse(a, args->before, &time) ? " UTC" : "");
 	for (unsigned i = 1; i < args->topics.count; i++)
 		names = arena_printf(a, "%s, %s", names, args->topics.items[i]);
-	if (confirm(arena_printf(a, "Delete %s of %s?", what, names)))
+	if (purge_print_count(d) == 0 && confirm(arena_printf(a, "Delete %s of %s?", what, names)))
 		return 0;
 	return err_set(err, E_INTERRUPTED, "nothing was deleted");
 }
@@ -763,7 +823,7 @@ static int delete_records_run(struct run *run, void *data)
 	if (rc == 0 && is_purge)
 		rc = delete_warn(&d, &err);
 	if (rc == 0 && is_purge)
-		rc = purge_confirm(run, args, &err);
+		rc = purge_confirm(&d, args, &err);
 	if (rc < 0) {
 		connect_close(&connection);
 		return delete_records_failure(run, &err);

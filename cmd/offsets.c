@@ -2,6 +2,7 @@
 #include "cmd/cli/connect.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/zoneless.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
@@ -133,6 +134,7 @@ static int parse_time(const struct run *run, const char *text, int64_t *time, st
 	if (!run->is_apache && strpbrk(text, "0123456789")) {
 		int rc = place_parse_time(text, clock_wall_ms(), time, err);
 
+		zoneless_note(run, text);
 		/* A date before 1970 must not become one of the special values. */
 		*time = MAX(*time, 0);
 		return rc;

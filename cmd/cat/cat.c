@@ -2,6 +2,7 @@
 #include "cmd/cat/cat_int.h"
 #include "cmd/cli/connect.h"
 #include "cmd/cli/tiered_store.h"
+#include "cmd/cli/zoneless.h"
 
 #include "backup/bucket.h"
 #include "base/clock.h"
@@ -429,6 +430,8 @@ static int cat_check(struct cat *c, struct err *err)
 	rc = cat_place(&c->from, c->args->offset, "offset", err);
 	if (rc == 0)
 		rc = cat_place(&c->until, c->args->until, "until", err);
+	zoneless_note(c->run, c->args->offset);
+	zoneless_note(c->run, c->args->until);
 
 	const char *empty = place_explain_empty(c->from, c->until, clock_wall_ms());
 

@@ -1,4 +1,5 @@
 /* The console's backslash commands. Their table provides dispatch, help and completion. */
+#include "cmd/cli/zoneless.h"
 #include "cmd/console/console_int.h"
 
 #include "base/clock.h"
@@ -253,6 +254,7 @@ static int run_seek(struct console *c, const struct shell_words *words, struct e
 
 	if (rc == 0 && (place.kind == PLACE_STORED || place.kind == PLACE_STOP_TIME))
 		return err_set(err, E_USAGE, "cannot seek to '%s'", words->items[0]);
+	zoneless_note(c->run, words->items[0]);
 	return rc < 0 ? rc : follower_seek(c, place, err);
 }
 

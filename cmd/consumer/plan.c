@@ -1,4 +1,5 @@
 #include "cmd/consumer/plan.h"
+#include "cmd/cli/zoneless.h"
 #include "cmd/consumer/consumer_int.h"
 
 #include "base/clock.h"
@@ -210,13 +211,17 @@ void consumer_plan_warn(const struct consumer_plan *plan, const struct run *run,
 {
 	const char *empty = args->is_tail || args->follows ? NULL : plan_explain_empty(plan);
 
+	zoneless_note(run, args->since);
+	for (unsigned i = 0; i < args->offsets.count; i++)
+		zoneless_note(run, args->offsets.items[i]);
+	zoneless_note(run, args->until);
 	if (empty)
 		output_note(run, "%s", empty);
 	/* Also with --quiet: the application that owns the group would lose records. */
 	if (plan->commits && plan->group && !args->group &&
 	    (plan_has_filter(run) || plan_overrides_offsets(plan)))
-		print_error(
-			"%s: warning: committing to group '%s' of the configuration, which will "
-			"skip the records that this run passes; --no-commit prevents that\n",
-			run->name, plan->group);
+		output_warn(run,
+			    "committing to group '%s' of the configuration, which will skip the "
+			    "records that this run passes; --no-commit prevents that",
+			    plan->group);
 }

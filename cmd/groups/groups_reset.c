@@ -1,6 +1,7 @@
 /* groups --reset-offsets. Each stage handles all groups with the same requests: read the groups,
  * select their partitions, compute the offsets. That is the plan, which a dry run prints and
  * --execute commits. A group that fails is reported and dropped from it. */
+#include "cmd/cli/zoneless.h"
 #include "cmd/groups/groups_int.h"
 
 #include "base/clock.h"
@@ -11,6 +12,7 @@
 #include "format/bounds.h"
 #include "output/print.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -394,6 +396,32 @@ int reset_parse_target(const struct groups *g, struct place *out, struct err *er
 	return 0;
 }
 
+int reset_warn_of_zone(struct groups *g, const struct position *items, size_t count,
+		       struct err *err)
+{
+	const char *text = g->args->to ? g->args->to : g->args->to_datetime;
+	struct zoneless time;
+	struct err why = {0};
+	int64_t excess;
+
+	if (g->run->is_apache || !zoneless_parse(g->arena, text, &time) ||
+	    !time.is_future_only_as_utc)
+		return 0;
+
+	int rc = zoneless_count_excess(&time, g->client, items, count, &excess, &why);
+
+	if (rc == E_INTERRUPTED)
+		return err_set(err, rc, "%s", err_text(rc));
+	if (rc < 0)
+		zoneless_note(g->run, text);
+	else if (excess > 0)
+		output_warn(g->run,
+			    "%s is read as UTC, lies in the future and skips up to %" PRId64
+			    " more record%s than as local time; %s",
+			    text, excess, excess == 1 ? "" : "s", time.advice);
+	return 0;
+}
+
 int reset_resolve(struct groups *g, struct place to, const struct group_view *group,
 		  struct position *items, size_t count, struct err *err)
 {
@@ -653,6 +681,8 @@ static int reset_compute(struct groups *g, struct reset_plan *plan, struct err *
 	size_t count = 0;
 	int rc = plan->group_count > 0 ? reset_parse_target(g, &to, err) : 0;
 
+	if (rc == 0 && logs.count > 0)
+		rc = reset_warn_of_zone(g, logs.partitions, logs.count, err);
 	g->logs = &logs;
 	for (size_t i = 0; rc == 0 && i < plan->group_count; i++) {
 		const struct reset_group group = plan->groups[i];

@@ -399,6 +399,8 @@ static int offsets_resolve(struct groups *g, const struct group_view *group, str
 	if (rc == 0 && g->args->from_file)
 		rc = offsets_from_file(g, items, count, err);
 	if (rc == 0)
+		rc = reset_warn_of_zone(g, items, count, err);
+	if (rc == 0)
 		rc = reset_resolve(g, to, group, items, count, err);
 	for (size_t i = 0; rc == 0 && g->format == OUTPUT_TEXT && i < count; i++)
 		print_text("Topic: %.*s Partition: %d Offset: %" PRId64 "\n", STR(items[i].topic),

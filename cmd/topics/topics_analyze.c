@@ -5,6 +5,7 @@
 #include "cmd/cli/progress.h"
 #include "cmd/cli/signals.h"
 #include "cmd/cli/verb.h"
+#include "cmd/cli/zoneless.h"
 #include "cmd/topics/analysis.h"
 #include "cmd/topics/topics_int.h"
 
@@ -85,6 +86,8 @@ int topics_analyze_check(struct topics *t, struct err *err)
 		return E_USAGE;
 	if (args->since && place_parse_since(args->since, clock_wall_ms(), &t->from, err) < 0)
 		return err_add(err, E_USAGE, "--since");
+	zoneless_note(t->run, args->since ? args->since : args->offset);
+	zoneless_note(t->run, args->until);
 	return analyze_place("until", args->until ? args->until : "end", &t->until, err);
 }
 
