@@ -19,6 +19,7 @@
 #include "cmd/cli/prompt.h"
 #include "cmd/cli/shell_words.h"
 #include "cmd/cli/signals.h"
+#include "cmd/cli/skipped.h"
 
 #include "format/place.h"
 #include "output/tone.h"
@@ -55,6 +56,7 @@ struct follower {
 	struct consumer *consumer; /* NULL: no topic */
 	const char *group;         /* NULL: the partitions are assigned manually */
 	int32_t partition_count;   /* that are assigned manually */
+	struct skipped filtered;   /* that the group commits */
 	bool is_paused;
 	bool is_paging;     /* pauses after each screenful, instead of omitting records */
 	int64_t reached_ms; /* when the brokers were last reachable */
@@ -174,8 +176,9 @@ void display_free(struct display *d); /* NULL is fine */
 /* As selector_run(), but a record that the filter fails on has no results. */
 int display_select(struct console *c, const struct record_view *v,
 		   const struct record_view **results);
-/* Prints the record if it is selected. With `may_omit`, a full window only counts it. */
-void display_record(struct console *c, const struct record_view *v, bool may_omit);
+/* Prints the record, or returns false if it is not selected. With `may_omit`, a full window only
+ * counts it. */
+bool display_record(struct console *c, const struct record_view *v, bool may_omit);
 bool display_page_is_full(const struct display *d);
 /* Reports the omitted records, and starts a new window. */
 void display_restart(struct console *c);

@@ -230,20 +230,21 @@ static void display_print(struct console *c, const struct record_view *v)
 	print_flush();
 }
 
-void display_record(struct console *c, const struct record_view *v, bool may_omit)
+bool display_record(struct console *c, const struct record_view *v, bool may_omit)
 {
 	struct display *d = c->display;
 	const struct record_view *results;
 	int count = display_select(c, v, &results);
 
 	if (count == 0)
-		return;
+		return false;
 	if (may_omit && d->row_count >= WINDOW_ROWS_MAX) {
 		d->omitted_count++;
-		return;
+		return true;
 	}
 	for (int i = 0; i < count; i++)
 		display_print(c, &results[i]);
+	return true;
 }
 
 bool display_page_is_full(const struct display *d)

@@ -79,6 +79,13 @@ void follower_close(struct console *c)
 	display_restart(c);
 	if (f->consumer && consumer_close(f->consumer, &err) < 0)
 		console_report(c, &err);
+	else if (f->filtered.count > 0)
+		console_say(c, TONE_YELLOW,
+			    "committed %" PRId64 " record%s that the filter left out; "
+			    "reading began at %s",
+			    f->filtered.count, f->filtered.count == 1 ? "" : "s",
+			    skipped_starts_text(&f->filtered, &c->scratch));
+	skipped_fini(&f->filtered);
 	if (f->group)
 		console_say(c, TONE_DIM, "left group %s", f->group);
 	consumer_free(f->consumer);
@@ -257,6 +264,20 @@ int follower_tail(struct console *c, int64_t count, struct err *err)
 
 /* ---- New records -------------------------------------------------------------------------- */
 
+static void follower_count(struct console *c, const struct record_view *v, bool is_selected)
+{
+	struct follower *f = &c->follower;
+
+	if (!f->group || !client_config_bool(f->connection.config, CC_ENABLE_AUTO_COMMIT))
+		return;
+	skipped_set_start(&f->filtered, v->topic, v->partition, v->record->offset);
+	if (!is_selected && f->filtered.count++ == 0)
+		console_say(c, TONE_YELLOW,
+			    "group %s also commits the records that the filter leaves out; "
+			    "\\group leaves it",
+			    f->group);
+}
+
 static void follower_show(struct console *c, const struct consumer_batch *batch)
 {
 	struct follower *f = &c->follower;
@@ -275,7 +296,7 @@ static void follower_show(struct console *c, const struct consumer_batch *batch)
 					view.record->offset);
 			return;
 		}
-		display_record(c, &view, !f->is_paging);
+		follower_count(c, &view, display_record(c, &view, !f->is_paging));
 	}
 }
 

@@ -9,6 +9,7 @@
 #include "cmd/cli/output.h"
 #include "cmd/cli/progress.h"
 #include "cmd/cli/signals.h"
+#include "cmd/cli/skipped.h"
 #include "cmd/consumer/plan.h"
 #include "cmd/consumer/policy.h"
 #include "cmd/consumer/printed.h"
@@ -149,6 +150,7 @@ struct consuming {
 	bool is_output_piped;
 	bool is_partial; /* Ctrl-C ended --tail or a query early */
 	struct printed printed;
+	struct skipped filtered;     /* read, and neither printed nor given back */
 	struct consumer_batch batch; /* the last one */
 	uint64_t count, count_max;
 	int64_t last_ms; /* when the last record came, or the start */

@@ -6,6 +6,7 @@
 #include "cmd/consumer/report.h"
 #include "cmd/consumer/scan.h"
 #include "cmd/consumer/taking.h"
+#include "cmd/consumer/unprinted.h"
 
 #include "base/clock.h"
 #include "client/admin.h"
@@ -68,6 +69,7 @@ static void consuming_give_back(void *ctx, const struct printed_record *record)
 	const struct partition_key *key = &record->part->key;
 	const struct record *found;
 
+	k->filtered.count -= !record->is_counted;
 	if (!k->args->is_share) {
 		consumer_rewind(k->consumer, str_of(key->topic), key->partition, record->offset);
 		return;
@@ -230,6 +232,8 @@ static int consuming_batch(struct consuming *k, const struct consumer_batch *b, 
 
 	if (!k->decoding.selector && !k->collector)
 		consuming_measure_batch(k, b);
+	if (k->decoding.selector && b->count > 0)
+		skipped_set_start(&k->filtered, b->topic, b->partition, b->records[0].offset);
 	printed_begin(&k->printed, b->topic, b->partition);
 	for (i = 0; rc == 0 && i < b->count && consuming_wants_more(k); i++) {
 		if (i > 0 && yield_ms >= 0 && clock_mono_ms() >= yield_ms)
@@ -246,6 +250,7 @@ static int consuming_batch(struct consuming *k, const struct consumer_batch *b, 
 		if (rc < 0)
 			break;
 		printed_add(&k->printed, view.record->offset, k->count > count);
+		k->filtered.count += k->count == count;
 		if (b->deliveries)
 			consuming_acknowledge(k, &b->deliveries[i], rc > 0);
 		rc = 0;
@@ -597,6 +602,8 @@ static int consuming_end(struct consuming *k, int rc, const struct err *err)
 	code = consumer_report_result(k, rc, err);
 	k->is_ending = true;
 	close_rc = consumer_close(k->consumer, &close_err);
+	if (close_rc == 0)
+		unprinted_report_filtered(k);
 	code = consumer_report_summary(k, rc, err, close_rc < 0 ? &close_err : NULL, code);
 	if (k->args->systest_events)
 		print_text("shutdown_complete\n");
@@ -665,5 +672,6 @@ int consuming_run(struct consuming *k)
 	consumer_free(k->consumer);
 	taking_fini(k);
 	printed_fini(&k->printed);
+	skipped_fini(&k->filtered);
 	return code;
 }

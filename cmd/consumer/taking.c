@@ -1,5 +1,6 @@
 #include "cmd/consumer/taking.h"
 #include "cmd/cli/output.h"
+#include "cmd/consumer/unprinted.h"
 
 #include "base/buf.h"
 #include "base/clock.h"
@@ -367,10 +368,11 @@ int taking_begin(struct consuming *k, struct err *err)
 		   consumer_plan_reads_committed(&k->plan));
 	k->range.stops_at_end = k->plan.is_snapshot;
 	k->range.is_tail = args->is_tail;
+	k->range.starting = unprinted_check_starts;
+	k->range.ctx = k;
 	if (args->policy->recovers_positions) {
 		k->range.missing = taking_missing;
 		k->range.too_short = taking_too_short;
-		k->range.ctx = k;
 		k->range.patience_ms = taking_patience_ms(k);
 		if (!args->is_share && !args->is_tail)
 			k->range.resume = k->plan.commits ? RESUME_COMMITTED : RESUME_REMEMBERED;

@@ -58,6 +58,9 @@ struct range {
 	/* Called if `count` partitions end before `until`, with the first of them and its end
 	 * offset. May be NULL. */
 	void (*too_short)(void *ctx, const struct position *first, size_t count);
+	/* Called with the result of range_resolve(), which returns its error. It may wait for the
+	 * brokers. May be NULL. */
+	int (*starting)(void *ctx, const struct position *parts, size_t count, struct err *err);
 	void *ctx;
 	struct map parts;       /* struct range_part */
 	struct list_node open;  /* those not known to have ended, the most recently used first */

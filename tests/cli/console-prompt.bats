@@ -247,6 +247,14 @@ is_accounted_for()
 	sees_like "*records not shown*$P> typed"
 }
 
+@test "console: a group reports the records that its filter leaves out" {
+	seq 0 4 | put "$T"
+	console --tail 0 --command-property auto.offset.reset=earliest
+	enter '\filter 4'
+	enter "\\group $T" 'also commits*0@4 4'
+	enter '\group' "committed 4 records*$T-0@0*left group"
+}
+
 @test "console: a group commits only what was shown" {
 	seq 0 29 | put "$T"
 	console --group "$T" --command-property auto.offset.reset=earliest

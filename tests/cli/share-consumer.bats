@@ -82,6 +82,18 @@ count_is()
 	out $'one\ntwo'
 }
 
+@test "share-consumer: a filter notes the records that it accepts without printing them" {
+	local search=(timeout 60 "$KAVKA_BIN" share-consumer -b "$BROKER" "$T" -G "$T" --grep 8 -c 1)
+
+	improvement
+	seq 8 | put "$T"
+	group_from_beginning "$T"
+	run -0 --separate-stderr "${search[@]}" --release
+	[[ $stderr != *"left out"* ]]
+	run -0 --separate-stderr "${search[@]}"
+	err_has "accepted 7 records that the filter left out"
+}
+
 @test "share-consumer --release: a search costs each record one delivery" {
 	improvement
 	seq 8 | put "$T"

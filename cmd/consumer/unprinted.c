@@ -1,0 +1,103 @@
+#include "cmd/consumer/unprinted.h"
+
+#include "client/admin_group.h"
+#include "format/bounds.h"
+
+#include <inttypes.h>
+
+/* How long an unavailable coordinator delays a run that needs it only to commit. */
+#define COORDINATOR_PATIENCE_MS 5000
+
+/* Adds the offsets between the group's and the starts, as far as the logs still have them. */
+static int unprinted_count_gaps(struct consuming *k, struct admin_batch *batch,
+				const struct position *starts, size_t count,
+				struct skipped *skipped, struct err *err)
+{
+	const struct group_query query = {.with_offsets = true,
+					  .partitions = starts,
+					  .partition_count = count,
+					  .timeout_ms = COORDINATOR_PATIENCE_MS};
+	struct group_view group = {.id = str_of(k->plan.group)};
+	struct bounds *gaps = arena_array(&batch->arena, count, sizeof(*gaps));
+	size_t gap_count = 0;
+	int rc = admin_groups_read(k->connection.client, &query, &group, 1, &batch->arena, err);
+
+	for (const struct position *p = starts; rc == 0 && p < starts + count; p++) {
+		const struct position *old = group_view_offset(&group, p->topic, p->partition);
+		int64_t start = p->offset == OFFSET_END ? BOUNDS_NO_END : p->offset;
+
+		if (old && old->offset >= 0 && old->offset < start)
+			gaps[gap_count++] = (struct bounds){.topic = p->topic,
+							    .partition = p->partition,
+							    .start_offset = old->offset,
+							    .end_offset = start};
+	}
+	if (gap_count > 0)
+		rc = bounds_list_logs(batch, k->range.read_committed, gaps, gap_count, err);
+	for (const struct bounds *b = gaps; rc == 0 && b < gaps + gap_count; b++) {
+		int64_t first = MAX(b->start_offset, b->log_start_offset);
+		int64_t end = MIN(b->end_offset, b->log_end_offset);
+
+		if (b->error || first >= end)
+			continue;
+		skipped->count += end - first;
+		skipped_set_start(skipped, b->topic, b->partition, b->start_offset);
+	}
+	return rc;
+}
+
+static bool starts_may_skip(const struct position *starts, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (starts[i].offset > 0 || starts[i].offset == OFFSET_END)
+			return true;
+	return false;
+}
+
+int unprinted_check_starts(void *ctx, const struct position *parts, size_t count, struct err *err)
+{
+	struct consuming *k = ctx;
+	struct skipped skipped = {0};
+	struct admin_batch batch;
+	struct err why = {0};
+
+	if (!k->plan.group || !k->plan.commits || !starts_may_skip(parts, count))
+		return 0;
+	admin_batch_init(&batch, k->connection.client, true);
+
+	int rc = unprinted_count_gaps(k, &batch, parts, count, &skipped, &why);
+
+	if (skipped.count > 0) {
+		progress_hide(&k->progress);
+		output_warn(k->run,
+			    "%s moves group '%s' past up to %" PRId64 " unread record%s "
+			    "(--no-commit prevents that); its offsets were %s",
+			    k->args->since ? "--since" : "--offset", k->plan.group, skipped.count,
+			    skipped.count == 1 ? "" : "s",
+			    skipped_starts_text(&skipped, &batch.arena));
+	}
+	admin_batch_fini(&batch);
+	skipped_fini(&skipped);
+	return rc == E_INTERRUPTED ? err_set(err, rc, "%s", err_text(rc)) : 0;
+}
+
+void unprinted_report_filtered(const struct consuming *k)
+{
+	const struct consumer_args *args = k->args;
+	int64_t count = k->filtered.count;
+	const char *plural = count == 1 ? "" : "s";
+
+	if (count == 0 || !k->decoding.selector || args->is_released)
+		return;
+	if (args->is_share)
+		output_note(k->run,
+			    "%s %" PRId64 " record%s that the filter left out, which the group "
+			    "does not deliver again (--release prevents that)",
+			    args->is_rejected ? "rejected" : "accepted", count, plural);
+	else if (k->plan.group && k->plan.commits)
+		output_note(k->run,
+			    "moved group '%s' past %" PRId64 " record%s that the filter left out "
+			    "(--no-commit prevents that); reading began at %s",
+			    k->plan.group, count, plural,
+			    skipped_starts_text(&k->filtered, &k->run->arena));
+}
