@@ -86,12 +86,11 @@ screen_is()
 	out $'zero\none\ntwo'
 }
 
-# types_with VARIABLE=VALUE...: the producer, with only these locale variables.
+# types_with VARIABLE=VALUE... PRODUCER...: runs it with only these locale variables.
 types_with()
 {
 	"$KAVKA_BIN" topics create "$T" -b "$BROKER" --quiet --if-not-exists
-	types_in env -u LANG -u LC_ALL -u LC_CTYPE "$@" kafka-console-producer \
-		--bootstrap-server "$BROKER" --topic "$T"
+	types_in env -u LANG -u LC_ALL -u LC_CTYPE "$@" --bootstrap-server "$BROKER" --topic "$T"
 	sees ">"
 }
 
@@ -111,7 +110,7 @@ sends()
 	improvement
 	printf '%s\n' '"\C-t": "!"' >inputrc
 	for setting in LANG= LANG=C LC_ALL=POSIX LANG=xx_XX.UTF-8 LANG=C.UTF-8; do
-		types_with "$setting" INPUTRC=inputrc
+		types_with "$setting" INPUTRC=inputrc kafka-console-producer
 		text "ü$setting é日"
 		sees ">ü$setting é日"
 		keys BSpace M-b C-t
@@ -123,7 +122,7 @@ sends()
 @test "prompt: in an 8-bit locale, each byte is a character" {
 	improvement
 	localedef -i de_DE -f ISO-8859-1 ./latin1
-	types_with LOCPATH="$PWD" LANG=latin1
+	types_with LOCPATH="$PWD" LANG=latin1 "$KAVKA_BIN" producer
 	text "aü" # three bytes
 	keys BSpace b c
 	sees_like '>a*c'
