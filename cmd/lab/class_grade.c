@@ -13,6 +13,7 @@
 #include "cmd/lab/lesson_int.h"
 #include "cmd/lab/secure.h"
 
+#include "base/text_list.h"
 #include "format/csv_cell.h"
 #include "output/escape.h"
 #include "output/json_out.h"
@@ -397,17 +398,12 @@ static void grades_note_undone(const struct run *run, const struct grade *grades
 static const char *grades_recorded_users(struct arena *a, const struct grade *grades,
 					 unsigned count, unsigned step, enum step_result current)
 {
-	struct out text;
+	struct text_list users = text_list_of(a, ", ");
 
-	out_init(&text, SIZE_MAX / 2);
 	for (const struct grade *grade = grades; grade < grades + count; grade++)
 		if (grade->results[step] == STEP_PASSED && grade->current[step] == current)
-			out_printf(&text, "%s%s", text.len ? ", " : "", grade->student->user);
-
-	const char *users = text.len ? arena_strndup(a, (const char *)text.data, text.len) : NULL;
-
-	out_fini(&text);
-	return users;
+			text_list_add(&users, "%s", grade->student->user);
+	return users.text;
 }
 
 static void grades_report_outdated(const struct run *run, struct arena *a,
@@ -417,12 +413,12 @@ static void grades_report_outdated(const struct run *run, struct arena *a,
 		const char *failed = grades_recorded_users(a, grades, count, step, STEP_FAILED);
 		const char *unknown = grades_recorded_users(a, grades, count, step, STEP_UNKNOWN);
 
-		if (failed)
+		if (*failed)
 			output_warn(run,
 				    "step %u of %s stays passed, but fails now for %s (--step %u "
 				    "grades the present state)",
 				    step + 1, grades->lesson, failed, step + 1);
-		if (unknown)
+		if (*unknown)
 			output_note(run,
 				    "step %u of %s stays passed, but cannot be checked now for %s",
 				    step + 1, grades->lesson, unknown);
