@@ -103,10 +103,28 @@ void unclean_retry(struct controller *c)
 
 /* ---- Choosing -------------------------------------------------------------------------------- */
 
-static bool log_is_better(const struct broker_heartbeat_request_log_end *a,
-			  const struct broker_heartbeat_request_log_end *b)
+/* The offset below which all records are known to have been committed and deleted: the highest end
+ * of an emptied log. Such a log has no leader epoch once it is reopened. */
+static int64_t unclean_deleted_end(const struct partition_change *p)
 {
-	if (a->last_epoch != b->last_epoch)
+	int64_t deleted_end = 0;
+
+	for (uint32_t i = 0; i < p->replicas.count; i++) {
+		const struct broker_heartbeat_request_log_end *end =
+			unclean_log_end(p, p->replicas.ids[i]);
+
+		if (end && end->last_epoch < 0)
+			deleted_end = MAX(deleted_end, end->end_offset);
+	}
+	return deleted_end;
+}
+
+/* Epochs rank only the logs that extend beyond `deleted_end`. One bound for all pairs keeps the
+ * order transitive, without which unclean_choose() would not terminate. */
+static bool log_is_better(const struct broker_heartbeat_request_log_end *a,
+			  const struct broker_heartbeat_request_log_end *b, int64_t deleted_end)
+{
+	if (a->last_epoch != b->last_epoch && MIN(a->end_offset, b->end_offset) > deleted_end)
 		return a->last_epoch > b->last_epoch;
 	return a->end_offset > b->end_offset;
 }
@@ -119,7 +137,9 @@ static bool log_supersedes(const struct broker_heartbeat_request_log_end *log,
 {
 	if (last_leader->end_offset < 0) /* not open, so it may have anything */
 		return false;
-	return last_leader->end_offset == 0 || log->last_epoch == last_leader->last_epoch ||
+	if (last_leader->last_epoch < 0) /* empty, so only a commit shows a common history */
+		return log->high_watermark >= last_leader->end_offset;
+	return log->last_epoch == last_leader->last_epoch ||
 	       log->high_watermark > last_leader->end_offset;
 }
 
@@ -128,13 +148,14 @@ static int32_t unclean_best(const struct partition_change *p, int32_t from_id, b
 {
 	const struct broker_heartbeat_request_log_end *from = unclean_log_end(p, from_id);
 	const struct broker_heartbeat_request_log_end *best = from;
+	int64_t deleted_end = unclean_deleted_end(p);
 	int32_t best_id = from_id;
 
 	for (uint32_t i = 0; from && i < p->replicas.count; i++) {
 		int32_t id = p->replicas.ids[i];
 		const struct broker_heartbeat_request_log_end *end = unclean_log_end(p, id);
 
-		if (end && log_is_better(end, best) &&
+		if (end && log_is_better(end, best, deleted_end) &&
 		    (!is_last_leader || log_supersedes(end, from)) &&
 		    (p->election == ELECT_UNCLEAN || partition_replica_is_online(p, id))) {
 			best = end;

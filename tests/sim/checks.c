@@ -350,6 +350,19 @@ static int32_t last_epoch(const struct log *log)
 	return log_epoch_at(log, MAX(log_end_offset(log) - 1, log_start_offset(log)));
 }
 
+/* Whether a candidate that has no epoch left has deleted every offset of `log`. */
+static bool is_deleted_elsewhere(struct sim *s, const struct image_topic *topic,
+				 const struct image_partition *p, const struct log *log)
+{
+	for (uint32_t i = 0; i < p->replicas.count; i++) {
+		const struct log *other = candidate_log(s, topic, p, p->replicas.ids[i]);
+
+		if (other && last_epoch(other) < 0 && log_end_offset(other) >= log_end_offset(log))
+			return true;
+	}
+	return false;
+}
+
 /* An unclean election takes the best live log. No replica has applied its result yet. */
 static void check_election(struct sim *s, const struct image_topic *topic,
 			   const struct image_partition *old, const struct image_partition *p)
@@ -363,7 +376,7 @@ static void check_election(struct sim *s, const struct image_topic *topic,
 		int32_t id = old->replicas.ids[i];
 		const struct log *log = candidate_log(s, topic, old, id);
 
-		if (!log || last_epoch(log) < last_epoch(elected))
+		if (!log || (last_epoch(log) >= 0 && last_epoch(log) < last_epoch(elected)))
 			continue;
 		bool is_later = last_epoch(log) > last_epoch(elected);
 
@@ -371,7 +384,8 @@ static void check_election(struct sim *s, const struct image_topic *topic,
 		if (node_list_has(old->last_known_elr, p->leader) &&
 		    (replica_has_withdrawn(old, id) || (is_later && log_end_offset(elected) > 0)))
 			continue;
-		if (is_later || log_end_offset(log) > log_end_offset(elected))
+		if ((is_later && !is_deleted_elsewhere(s, topic, old, log)) ||
+		    log_end_offset(log) > log_end_offset(elected))
 			sim_fail(s, "%.*s-%d: node %d is elected, but node %d has a better log",
 				 STR(topic->name), p->index, p->leader, id);
 	}

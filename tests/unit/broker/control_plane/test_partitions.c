@@ -122,6 +122,39 @@ static void test_unclean_election_prefers_the_later_epoch(void **state UNUSED)
 	assert_int_equal(partition("t", 0)->leader, 3);
 }
 
+static void test_emptied_log_beats_a_stale_one(void **state UNUSED)
+{
+	lose_leader("true");
+	report(2, 0, 1, 10);
+	report_committed(3, 0, -1, 100, 100);
+	assert_int_equal(partition("t", 0)->leader, 3);
+}
+
+/* Pair by pair, 4 beats 3 and 2 beats 4 by their offsets, and 3 beats 2 by its epoch. */
+static void test_emptied_log_loses_to_a_longer_one(void **state UNUSED)
+{
+	lose_leader("true");
+	heartbeat(4, true, true);
+	incarnation++;
+	assert_int_equal(add_broker(4, "d"), 0);
+	report_committed(4, 0, -1, 100, 100);
+	report_committed(2, 0, 1, 101, 100);
+	report(3, 0, 2, 50);
+	assert_int_equal(partition("t", 0)->leader, 2);
+}
+
+static void test_emptied_last_leader_ignores_a_diverged_tail(void **state UNUSED)
+{
+	lose_leader("false");
+	heartbeat(4, true, true);
+	incarnation++;
+	assert_int_equal(add_broker(4, "d"), 0);
+	report_committed(2, 0, 1, 200, 10);
+	report_committed(3, 0, 2, 50, 50);
+	report_committed(4, 0, -1, 100, 100);
+	assert_int_equal(partition("t", 0)->leader, 4);
+}
+
 static void test_unclean_election_without_the_extension(void **state UNUSED)
 {
 	lose_leader("true");
@@ -639,6 +672,9 @@ int main(void)
 		TEST(test_eligible_leader_replicas),
 		TEST(test_unclean_election_on_request),
 		TEST(test_unclean_election_prefers_the_later_epoch),
+		TEST(test_emptied_log_beats_a_stale_one),
+		TEST(test_emptied_log_loses_to_a_longer_one),
+		TEST(test_emptied_last_leader_ignores_a_diverged_tail),
 		TEST(test_unclean_election_without_the_extension),
 		TEST(test_unclean_election_waits_for_one_session),
 		TEST(test_requested_election_waits_for_reports),
