@@ -19,6 +19,9 @@
 #define SAY_PLACE "broker/storage"
 /* For the only voter: no other node has the metadata that an empty directory would need. */
 #define NEW_CLUSTER_ADVICE "move the contents of all log directories away to create a new cluster"
+/* A line that starts with the offset: see raft/raft_committed.c. */
+#define COMMITTED_PATH "__cluster_metadata-0/committed-offset"
+#define COMMITTED_BYTES_MAX 64
 
 static int ensure_same(const struct storage_ensure_options *o, const char **cluster_id,
 		       struct err *err)
@@ -190,8 +193,8 @@ struct metadata_files {
 	struct env *env;
 	char *path;
 	bool exists;
-	bool has_records;   /* in a segment or a snapshot */
-	bool has_bootstrap; /* the snapshot that formatting leaves */
+	bool has_records;            /* in a segment */
+	struct snapshot_id snapshot; /* the newest; formatting leaves one that ends at offset 0 */
 };
 
 static int metadata_files_add(void *ctx, const char *name, bool is_dir UNUSED)
@@ -202,8 +205,8 @@ static int metadata_files_add(void *ctx, const char *name, bool is_dir UNUSED)
 	struct env_stat st;
 
 	if (snapshot_parse_name(name, &id)) {
-		files->has_records |= id.end_offset > 0;
-		files->has_bootstrap |= id.end_offset == 0;
+		if (id.end_offset > files->snapshot.end_offset)
+			files->snapshot = id;
 		return 0;
 	}
 	if (suffix && strcmp(suffix, ".log") == 0) {
@@ -222,6 +225,7 @@ static struct metadata_files metadata_files_of(const struct log_dir *dir)
 	struct metadata_files files = {
 		.env = dir->env,
 		.path = log_dir_partition_path(dir, STR_LIT("__cluster_metadata"), 0),
+		.snapshot = SNAPSHOT_NONE,
 	};
 	int rc = dir->env->ops->list(dir->env, files.path, metadata_files_add, &files);
 
@@ -248,7 +252,7 @@ static int ensure_may_begin_log(const struct storage_ensure_options *o,
 	for (unsigned i = 0; i < o->dir_count; i++) {
 		struct metadata_files files = metadata_files_of(o->dirs[i]);
 
-		if (files.has_records || files.has_bootstrap)
+		if (files.has_records || files.snapshot.end_offset >= 0)
 			return err_set(err, E_INVALID,
 				       "the metadata log is in %s, but the metadata directory is "
 				       "%s (set metadata.log.dir=%s, or restore the order of "
@@ -273,6 +277,66 @@ static int ensure_may_begin_log(const struct storage_ensure_options *o,
 		       used->path, metadata_dir->path);
 }
 
+/* The end of the metadata that the node has known to be committed; 0: none, or unknown. */
+static int64_t dir_committed_offset(const struct log_dir *dir)
+{
+	char *path = xasprintf("%s/" COMMITTED_PATH, dir->path);
+	int64_t offset = 0;
+	char *text;
+	size_t len;
+
+	if (env_read_file(dir->env, path, COMMITTED_BYTES_MAX, &text, &len) == 0) {
+		offset = strtoll(text, NULL, 10);
+		free(text);
+	}
+	free(path);
+	return offset;
+}
+
+/* Whether a controller that has only this snapshot, or none, would be a quorum by itself. The
+ * bootstrap servers do not tell: a dynamic quorum may have grown since they were configured. */
+static bool ensure_would_lead(const struct storage_ensure_options *o, const struct log_dir *dir,
+			      struct snapshot_id id)
+{
+	bool is_alone = quorum_is_static(o->config) && ensure_alone(o, NULL) == 0;
+	struct snapshot_contents contents;
+	char name[SNAPSHOT_NAME_MAX];
+	struct arena arena;
+
+	if (id.end_offset < 0)
+		return is_alone;
+	arena_init(&arena);
+	const char *path = arena_printf(&arena, "%s/__cluster_metadata-0/%s", dir->path,
+					snapshot_name(id, name));
+
+	if (snapshot_read(dir->env, path, &arena, &contents, NULL, NULL, NULL) == 0 &&
+	    contents.voters)
+		is_alone = contents.voters->voters_count == 1 &&
+			   contents.voters->voters[0].voter_id == config_node_id(o->config);
+	arena_fini(&arena);
+	return is_alone;
+}
+
+/* For a controller whose metadata segments are missing or empty. After a format or a recovery the
+ * snapshot has all that was committed. Otherwise, leading from it would set partitions aside. */
+static int ensure_may_resume_log(const struct storage_ensure_options *o, const struct log_dir *dir,
+				 struct snapshot_id snapshot, struct err *err)
+{
+	const struct log_dir *used = ensure_find_partitions(o);
+
+	if (!used || snapshot.end_offset >= dir_committed_offset(dir) ||
+	    !ensure_would_lead(o, dir, snapshot))
+		return 0;
+	return err_set(err, E_INVALID,
+		       "%s has partitions, but the metadata log %s/__cluster_metadata-0 has lost "
+		       "its segments (restore it, %s; if the cluster has other nodes, see "
+		       "\"Missing metadata\" in man kavka-storage instead)",
+		       used->path, dir->path,
+		       snapshot.end_offset > 0
+			       ? "or run kavka storage recover-quorum to return to its snapshot"
+			       : "or " NEW_CLUSTER_ADVICE);
+}
+
 static bool dir_has_file(const struct log_dir *dir, const char *name)
 {
 	char *path = xasprintf("%s/%s", dir->path, name);
@@ -283,14 +347,16 @@ static bool dir_has_file(const struct log_dir *dir, const char *name)
 	return rc == 0;
 }
 
-/* Whether a node without metadata records has had some. Formatting leaves a bootstrap snapshot on a
+/* Whether a node had metadata records, and has none. Formatting leaves a bootstrap snapshot on a
  * controller: in the log's directory, or beside it in older releases. */
 static bool ensure_has_lost_metadata(const struct storage_ensure_options *o,
 				     const struct log_dir *dir, struct metadata_files files)
 {
-	if (ensure_find_partitions(o) || dir_has_file(dir, "__cluster_metadata-0/committed-offset"))
+	if (files.has_records || files.snapshot.end_offset > 0)
+		return false;
+	if (ensure_find_partitions(o) || dir_has_file(dir, COMMITTED_PATH))
 		return true;
-	return config_is_controller(o->config) && !files.has_bootstrap &&
+	return config_is_controller(o->config) && files.snapshot.end_offset < 0 &&
 	       !dir_has_file(dir, "bootstrap.checkpoint");
 }
 
@@ -309,15 +375,17 @@ static int ensure_metadata_dir(const struct storage_ensure_options *o, const cha
 
 	if (is_controller && !files.exists)
 		rc = ensure_may_begin_log(o, metadata_dir, err);
+	else if (is_controller && !files.has_records)
+		rc = ensure_may_resume_log(o, metadata_dir, files.snapshot, err);
 	if (rc < 0)
 		return rc;
 	if (is_controller && !metadata_dir->meta.exists)
 		return ensure_refuse(o, metadata_dir, "it is this controller's metadata directory",
 				     cluster_id, err);
-	if (!files.has_records && ensure_has_lost_metadata(o, metadata_dir, files))
+	if (ensure_has_lost_metadata(o, metadata_dir, files))
 		say_warn("this node has run before, but %s/__cluster_metadata-0 is missing or "
 			 "empty: it adopts the quorum's metadata, if any, and renames partitions "
-			 "that are not in it to *-stray (see \"Lost metadata\" in man "
+			 "that are not in it to *-stray (see \"Missing metadata\" in man "
 			 "kavka-storage)",
 			 metadata_dir->path);
 	return 0;

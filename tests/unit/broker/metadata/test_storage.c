@@ -441,6 +441,21 @@ static void test_first_voter_starts_with_an_empty_log(void **state UNUSED)
 	start("a", NULL);
 }
 
+static void test_only_voter_has_lost_its_segments(void **state UNUSED)
+{
+	start("a", NULL);
+	shell("printf '%019d %010d\\n' 9 1 >a/__cluster_metadata-0/committed-offset");
+	start("a", NULL);
+	shell("mkdir a/orders-0");
+	start("a", "has lost its segments");
+	shell("touch a/__cluster_metadata-0/00000000000000000000.log");
+	start("a", "create a new cluster");
+	shell("cd a/__* && mv *.checkpoint 00000000000000000008-0000000001.checkpoint");
+	start("a", "return to its snapshot");
+	shell("cd a/__* && mv *.checkpoint 00000000000000000009-0000000001.checkpoint");
+	start("a", NULL);
+}
+
 static void test_only_disk_is_not_mounted(void **state)
 {
 	char fstab[128];
@@ -748,6 +763,7 @@ int main(void)
 		TEST(test_offline_disk_is_not_forgotten),
 		TEST(test_metadata_log_is_not_in_its_directory),
 		TEST(test_first_voter_starts_with_an_empty_log),
+		TEST(test_only_voter_has_lost_its_segments),
 		TEST(test_only_disk_is_not_mounted),
 		TEST(test_entries_that_expect_no_disk),
 		TEST(test_directories_of_others_are_refused),
