@@ -135,21 +135,29 @@ static int raft_advise(const struct raft *r, int rc, struct err *err)
 			       "then fetches the metadata again)",
 			       err_message(&cause), r->dir);
 	return err_set(err, rc,
-		       "%s (move %s out of its log directory; if the other voters are a majority, "
-		       "replace this one with kavka storage format, else run kavka storage "
-		       "recover-quorum with another node's --candidate, or restore a backup; see "
+		       "%s (if other voters are a majority, move %s out of its log directory and "
+		       "replace this one with kavka storage format; otherwise restore a backup, or "
+		       "run kavka storage recover-quorum, which keeps what is readable; see "
 		       "\"Corrupt metadata\" in man kavka-storage)",
 		       err_message(&cause), r->dir);
 }
 
 static int raft_load(struct raft *r, struct err *err)
 {
-	int rc = quorum_state_read(r->options.env, r->state_path, &r->state, err);
+	struct err cause = {0};
+	int state_rc = quorum_state_read(r->options.env, r->state_path, &r->state, &cause);
+	/* The remedy for a corrupt quorum-state depends on the voters, which are in the log. */
+	int rc = raft_snapshots_load(r, err);
 
 	if (rc == 0)
-		rc = raft_snapshots_load(r, err);
-	if (rc == 0)
 		rc = raft_log_open(r, err);
+	if (rc == 0 && state_rc == E_MALFORMED && raft_is_alone(r))
+		return err_set(err, state_rc,
+			       "%s (remove this file and start the node: it is the only voter, and "
+			       "its metadata is intact)",
+			       err_message(&cause));
+	if (rc == 0 && state_rc < 0)
+		rc = err_set(err, state_rc, "%s", err_message(&cause));
 	return rc == E_CORRUPT || rc == E_MALFORMED ? raft_advise(r, rc, err) : rc;
 }
 

@@ -382,3 +382,137 @@ lose_metadata()
 	wait_for 120 "$KAVKA_BIN" topics describe orders -b "127.0.0.1:${PORTS[1]}"
 	[ "$(cat 1.log 2.log | grep -c "this node has run before")" -eq 1 ]
 }
+
+METADATA=data1/__cluster_metadata-0
+
+# cluster_start static|dynamic COUNT: combined nodes, with ten records in "orders".
+cluster_start()
+{
+	local id voters='' servers='' quorum format=()
+
+	for id in $(seq "$2"); do
+		voters+=,$id@127.0.0.1:${PORTS[id + 2]}
+		servers+=,127.0.0.1:${PORTS[id + 2]}
+	done
+	quorum=("controller.quorum.voters=${voters#,}")
+	if [ "$1" = dynamic ]; then
+		quorum=("controller.quorum.bootstrap.servers=${servers#,}" controller.quorum.auto.join.enable=true)
+		format=(--standalone)
+	fi
+	for id in $(seq "$2"); do
+		node_write "$id" broker,controller \
+			"PLAINTEXT://127.0.0.1:${PORTS[id - 1]},CONTROLLER://127.0.0.1:${PORTS[id + 2]}" \
+			"${quorum[@]}"
+		node_format "$id" "${format[@]}"
+		[ "$1" = static ] || format=(--no-initial-controllers)
+		node_start "$id"
+	done
+	BROKER=127.0.0.1:${PORTS[0]}
+	wait_for 120 has_voters "$2"
+	k wait --brokers "$2" --timeout 120s
+	k topics create orders --replication-factor "$2" --wait
+	seq 10 | k producer orders
+}
+
+refuses_with()
+{
+	run -1 timeout 60 "$KAVKA_BIN" broker 1.properties
+	out_has "$1"
+}
+
+# starts_intact ID...
+starts_intact()
+{
+	node_start "$@"
+	wait_for 120 has_records orders 10
+	[ -z "$(find data1 -name 'orders-*-stray')" ]
+}
+
+replace_controller()
+{
+	rm -r "$METADATA" data1/meta.properties
+	node_format 1 --ignore-formatted "$@"
+}
+
+@test "corrupt metadata: a single node keeps its topics by the advised steps" {
+	cluster_start dynamic 1
+	node_end TERM 1
+	: >"$METADATA/quorum-state"
+	refuses_with "remove this file and start the node"
+	rm "$METADATA/quorum-state"
+	starts_intact 1
+
+	node_end TERM 1
+	local segment=$METADATA/00000000000000000000.log
+	printf damage | dd of="$segment" bs=1 seek=$(($(wc -c <"$segment") - 6)) conv=notrunc
+	refuses_with "run kavka storage recover-quorum"
+	recover --yes
+	starts_intact 1
+}
+
+@test "corrupt metadata: one of three voters is replaced, and a majority is recovered" {
+	cluster_start static 3
+	node_end TERM 1
+	: >"$METADATA/quorum-state"
+	refuses_with "replace this one with kavka storage format"
+	replace_controller
+	starts_intact 1
+
+	k wait --brokers 3 --in-sync --timeout 120s
+	node_end TERM 1
+	node_end KILL 2 3
+	: >"$METADATA/quorum-state"
+	refuses_with "run kavka storage recover-quorum"
+	"$KAVKA_BIN" storage export-metadata -c 2.properties --file 2.metadata
+	recover --candidate 2.metadata --yes
+	node_start 1 2
+	wait_for 120 has_voters 3
+	starts_intact 3
+}
+
+@test "missing metadata: a single node refuses until it is restored, formatted again or wiped" {
+	cluster_start static 1
+	node_end TERM 1
+	cp -r "$METADATA" backup
+	rm "$METADATA"/*.log
+	refuses_with "has lost its segments (restore it"
+	rm "$METADATA"/*
+	refuses_with "create a new cluster"
+	cp backup/* "$METADATA"
+	starts_intact 1
+
+	node_end TERM 1
+	replace_controller
+	node_start 1
+	k wait --brokers 1 --timeout 120s
+	node_end TERM 1
+	rm -r data1/*
+	node_start 1
+	k wait --brokers 1 --timeout 120s
+}
+
+@test "missing metadata: a single node returns to its snapshot only by recover-quorum" {
+	cluster_start dynamic 1
+	node_end TERM 1
+	recover --yes # for its snapshot
+	starts_intact 1
+	node_end TERM 1
+	rm "$METADATA"/*.log
+	refuses_with "run kavka storage recover-quorum to return to its snapshot"
+	recover --yes
+	starts_intact 1
+}
+
+@test "missing metadata: the first of three voters forms no second quorum, and another one fetches it" {
+	cluster_start dynamic 3
+	node_end TERM 2
+	rm data2/__cluster_metadata-0/*.log
+	node_start 2
+	BROKER=127.0.0.1:${PORTS[1]} k wait --brokers 3 --in-sync --timeout 120s
+
+	node_end TERM 1
+	rm "$METADATA"/*.log
+	refuses_with "if the cluster has other nodes"
+	replace_controller --no-initial-controllers
+	starts_intact 1
+}
