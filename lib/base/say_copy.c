@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -46,13 +47,22 @@ static void say_copy_rotate(void)
 	(void)say_copy_reopen();
 }
 
+/* Checked for each line, since a daemon replaces its stderr after it has opened the copy. */
+static bool say_copy_is_stderr(const struct stat *copy)
+{
+	struct stat st;
+
+	return fstat(STDERR_FILENO, &st) == 0 && st.st_dev == copy->st_dev &&
+	       st.st_ino == copy->st_ino;
+}
+
 void say_copy_write(const char *line, size_t len)
 {
 	struct stat current;
 
-	if (say_copy.fd < 0)
+	if (say_copy.fd < 0 || fstat(say_copy.fd, &current) < 0 || say_copy_is_stderr(&current))
 		return;
-	if (fstat(say_copy.fd, &current) == 0 && current.st_size >= SAY_COPY_BYTES_MAX)
+	if (current.st_size >= SAY_COPY_BYTES_MAX)
 		say_copy_rotate();
 	(void)!write(say_copy.fd, line, len); /* nowhere left to report it */
 }

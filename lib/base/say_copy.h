@@ -1,7 +1,8 @@
 /* A log file as a second destination for the lines of say.h.
  *
  * At SAY_COPY_BYTES_MAX the file is renamed to PATH.1, replacing the previous one. Several
- * processes may share a file, as the brokers of one installation do. */
+ * processes may share a file, as the brokers of one installation do. A file that is also stderr
+ * gets no copy, and is not rotated. */
 #ifndef KAVKA_BASE_SAY_COPY_H
 #define KAVKA_BASE_SAY_COPY_H
 

@@ -163,6 +163,18 @@ advertised_host()
 	grep 'Kafka Server started' var/log/kafka/server.log
 }
 
+@test "broker: output that is redirected to server.log has each line once" {
+	printf '%s\n' node.id=1 process.roles=broker,controller log.dirs=data \
+		"listeners=PLAINTEXT://$BROKER,CONTROLLER://127.0.0.1:$(free_ports 1)" \
+		controller.listener.names=CONTROLLER controller.quorum.bootstrap.servers=127.0.0.1:1 >file
+	kafka-storage format --standalone -t q1Sh-9_ISia_zwGINzRvyQ -c file
+	LOG_DIR=. "$KAVKA_BIN" kafka-server-start file >>server.log 2>&1 3>&- &
+	PID=$!
+	wait_for 60 grep -q 'Kafka Server started' server.log
+	stopped TERM
+	[ "$(grep -c 'Kafka Server started' server.log)" -eq 1 ]
+}
+
 @test "broker: denies a description of quotas or SCRAM credentials with Apache's message" {
 	start_broker --listen "$BROKER" --data "$PWD/data" \
 		--override allow.everyone.if.no.acl.found=true \
