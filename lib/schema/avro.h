@@ -137,7 +137,10 @@ enum avro_decimals {
  * E_TOO_LARGE. */
 MUST_USE int avro_write(const struct avro_schema *s, enum avro_decimals decimals, struct str json,
 			struct out *bytes, struct err *err);
-/* The same for JSON in AVRO_STYLE_STANDARD that a program wrote: a value that does not fit the
+/* The same, but it also refuses to round a float or double, so the bytes decode to the value. */
+MUST_USE int avro_write_lossless(const struct avro_schema *s, enum avro_decimals decimals,
+				 struct str json, struct out *bytes, struct err *err);
+/* avro_write() for JSON in AVRO_STYLE_STANDARD that a program wrote: a value that does not fit the
  * branch it names is an error, and is never taken for a map or record with that key. */
 MUST_USE int avro_write_standard(const struct avro_schema *s, struct str json, struct out *bytes,
 				 struct err *err);

@@ -2,6 +2,7 @@
 
 #include "base/big_integer.h"
 #include "base/decimal.h"
+#include "output/number_text.h"
 
 #include <ctype.h>
 #include <float.h>
@@ -49,6 +50,18 @@ static unsigned digits_next(struct digits *d)
 	return d->first < d->end ? (unsigned)(*d->first++ - '0') : 0;
 }
 
+/* Ignores the signs. */
+static bool digits_equal(struct digits a, struct digits b)
+{
+	if (a.count != b.count || a.exponent != b.exponent)
+		return false;
+	while (a.first < a.end) {
+		if (digits_next(&a) != digits_next(&b))
+			return false;
+	}
+	return true;
+}
+
 int avro_number_long(struct str literal, int64_t *out)
 {
 	struct digits d = digits_of(literal);
@@ -73,7 +86,7 @@ double avro_number_real(struct str literal, enum avro_kind kind)
 
 bool avro_number_is_exact(const struct json_node *number, enum avro_kind kind)
 {
-	struct digits given = digits_of(number->text), held;
+	struct digits given = digits_of(number->text);
 	double v = avro_number_real(number->text, kind);
 	int64_t count = given.count + (number->type == JSON_INTEGER ? given.exponent : 0);
 	char text[AVRO_DECIMAL_DIGITS_MAX + sizeof("-.e-308")];
@@ -82,14 +95,35 @@ bool avro_number_is_exact(const struct json_node *number, enum avro_kind kind)
 	    count > AVRO_DECIMAL_DIGITS_MAX)
 		return false;
 	snprintf(text, sizeof(text), "%.*e", (int)MAX(count - 1, 0), v);
-	held = digits_of(str_of(text));
-	if (held.count != given.count || held.exponent != given.exponent)
-		return false;
-	while (given.first < given.end) {
-		if (digits_next(&given) != digits_next(&held))
-			return false;
+	return digits_equal(given, digits_of(str_of(text)));
+}
+
+int avro_number_check_round_trip(const struct json_node *number, enum avro_kind kind,
+				 struct err *err)
+{
+	double v = avro_number_real(number->text, AVRO_DOUBLE);
+	char shown[NUMBER_TEXT_MAX];
+
+	if (!isfinite(v))
+		return 0;
+	if (kind == AVRO_FLOAT) {
+		float narrow = (float)avro_number_real(number->text, kind);
+		uint32_t bits;
+
+		memcpy(&bits, &narrow, sizeof(bits));
+		number_text_float(bits, shown);
+	} else {
+		uint64_t bits;
+
+		memcpy(&bits, &v, sizeof(bits));
+		number_text_double(bits, shown);
 	}
-	return true;
+	if (digits_equal(digits_of(number->text), digits_of(str_of(shown))))
+		return 0;
+	if (strtod(shown, NULL) == v && avro_number_is_exact(number, AVRO_DOUBLE))
+		return 0;
+	return err_set(err, E_MALFORMED, "%.40s becomes %s as a %s", number->text.data, shown,
+		       kind == AVRO_FLOAT ? "float" : "double");
 }
 
 int avro_decimal_encode(const struct avro_type *t, struct str literal, struct arena *arena,

@@ -20,6 +20,12 @@ double avro_number_real(struct str literal, enum avro_kind kind);
  * digits given, also when read as a double: 0.1 fits a double but not a float. */
 bool avro_number_is_exact(const struct json_node *number, enum avro_kind kind);
 
+/* Checks that a reader shows this number again once it is stored as `kind`, AVRO_FLOAT or
+ * AVRO_DOUBLE: 0.1 passes as either. Digits that only spell the same double more precisely, as in
+ * 0.10000000000000001, make no difference. E_MALFORMED with the number that a reader shows. */
+MUST_USE int avro_number_check_round_trip(const struct json_node *number, enum avro_kind kind,
+					  struct err *err);
+
 /* Gives the unscaled value of a decimal as big-endian two's complement, in as few bytes as
  * possible, allocated in `arena`. `t` has a precision. E_MALFORMED: the number exceeds the scale,
  * the precision or the size of a fixed. */

@@ -34,6 +34,7 @@ struct writer {
 	enum avro_decimals decimals;
 	uint64_t defaults_left;
 	unsigned depth;
+	bool is_lossless;  /* a float or double must not be rounded */
 	bool is_standard;  /* {"BRANCH":value} is never a plain value */
 	bool is_default;   /* the value is from the schema, where unions name no branch */
 	bool is_converted; /* a value was 1.0 for an integer, a number for a decimal or an alias */
@@ -183,6 +184,10 @@ static int write_real(struct writer *w, const struct avro_type *t, const struct 
 	if ((is_float ? isinf((float)v) : isinf(v)) && strpbrk(json->text.data, "0123456789"))
 		return err_set(w->err, E_MALFORMED, "%.40s is too large for %s", json->text.data,
 			       t->name);
+	/* Not in a dry run, where a refusal would send the value to another branch. */
+	if (w->is_lossless && w->out && !w->is_default &&
+	    avro_number_check_round_trip(json, t->kind, w->err) < 0)
+		return E_MALFORMED;
 	w->is_converted |= json->type == JSON_STRING && isfinite(v);
 	if (is_float) {
 		float narrow = (float)v;
@@ -747,6 +752,13 @@ int avro_write(const struct avro_schema *s, enum avro_decimals decimals, struct 
 	       struct out *bytes, struct err *err)
 {
 	return write_datum((struct writer){.decimals = decimals}, s, text, bytes, err);
+}
+
+int avro_write_lossless(const struct avro_schema *s, enum avro_decimals decimals, struct str text,
+			struct out *bytes, struct err *err)
+{
+	return write_datum((struct writer){.decimals = decimals, .is_lossless = true}, s, text,
+			   bytes, err);
 }
 
 int avro_write_standard(const struct avro_schema *s, struct str text, struct out *bytes,

@@ -87,6 +87,12 @@ MUST_USE int protobuf_read_unframed(const struct protobuf_schema *schema, enum p
 MUST_USE int protobuf_write(const struct protobuf_schema *schema, enum protobuf_style style,
 			    const char *message, struct str json, struct out *bytes,
 			    struct err *err);
+/* The same, but it also refuses to round a float or double, so the bytes decode to the value. */
+MUST_USE int protobuf_write_lossless(const struct protobuf_schema *schema,
+				     enum protobuf_style style, const char *message,
+				     struct str json, struct out *bytes, struct err *err);
+/* Would PROTOBUF_DETAILS write this text from its "data"? */
+bool protobuf_is_details(const struct protobuf_schema *schema, struct str json);
 
 /* Appends only the bytes, from the mapping. The message has this type unless "@type" names
  * another. */

@@ -19,6 +19,7 @@ struct record_writer {
 	const struct protobuf_schema *schema;
 	struct out *out;
 	struct arena arena;
+	bool is_lossless;
 	struct err *err;
 };
 
@@ -189,38 +190,69 @@ static int write_mapping(struct record_writer *w, const char *message, const str
 {
 	const struct json_node *key = mapping_type_key(type_find(w->schema, str_of(message)), json);
 	const struct protobuf_named *type = type_of(w, key ? key->text : str_of(message));
+	const struct protobuf_write_options options = {.is_typed = key != NULL,
+						       .is_lossless = w->is_lossless};
 	struct protobuf_indexes indexes;
 
 	if (!type)
 		return E_MALFORMED;
 	indexes = indexes_of(type);
 	write_indexes(w->out, &indexes);
-	return protobuf_write_message(w->schema, type, json, key != NULL, &w->arena, w->out,
-				      w->err);
+	return protobuf_write_message(w->schema, type, json, options, &w->arena, w->out, w->err);
+}
+
+static int write_record(struct record_writer w, enum protobuf_style style, const char *message,
+			struct str text)
+{
+	const struct json_node *json;
+	int rc;
+
+	arena_init(&w.arena);
+	rc = json_tree_parse(&w.arena, text, JSON_SYNTAX_STRICT, &json, w.err);
+	if (rc == 0 && style == PROTOBUF_DETAILS && is_details(w.schema, message, json))
+		rc = write_data(&w, message, json);
+	else if (rc == 0)
+		rc = write_mapping(&w, message, json);
+	arena_fini(&w.arena);
+	if (rc == 0 && w.out->failed)
+		return err_set(w.err, E_TOO_LARGE, "is too large");
+	return rc;
 }
 
 int protobuf_write(const struct protobuf_schema *schema, enum protobuf_style style,
 		   const char *message, struct str text, struct out *bytes, struct err *err)
 {
 	struct record_writer w = {.schema = schema, .out = bytes, .err = err};
-	const struct json_node *json;
-	int rc;
 
-	arena_init(&w.arena);
-	rc = json_tree_parse(&w.arena, text, JSON_SYNTAX_STRICT, &json, err);
-	if (rc == 0 && style == PROTOBUF_DETAILS && is_details(schema, message, json))
-		rc = write_data(&w, message, json);
-	else if (rc == 0)
-		rc = write_mapping(&w, message, json);
-	arena_fini(&w.arena);
-	if (rc == 0 && bytes->failed)
-		return err_set(err, E_TOO_LARGE, "is too large");
-	return rc;
+	return write_record(w, style, message, text);
+}
+
+int protobuf_write_lossless(const struct protobuf_schema *schema, enum protobuf_style style,
+			    const char *message, struct str text, struct out *bytes,
+			    struct err *err)
+{
+	struct record_writer w = {.schema = schema, .out = bytes, .is_lossless = true, .err = err};
+
+	return write_record(w, style, message, text);
+}
+
+bool protobuf_is_details(const struct protobuf_schema *schema, struct str text)
+{
+	const struct json_node *json;
+	struct arena arena;
+	bool result;
+
+	arena_init(&arena);
+	result = json_tree_parse(&arena, text, JSON_SYNTAX_STRICT, &json, NULL) == 0 &&
+		 is_details(schema, NULL, json);
+	arena_fini(&arena);
+	return result;
 }
 
 int protobuf_write_unframed(const struct protobuf_schema *schema, const struct protobuf_named *type,
 			    struct str text, struct out *bytes, struct err *err)
 {
+	struct protobuf_write_options options = {0};
 	const struct json_node *json, *key;
 	struct arena arena;
 	int rc;
@@ -229,13 +261,14 @@ int protobuf_write_unframed(const struct protobuf_schema *schema, const struct p
 	rc = json_tree_parse(&arena, text, JSON_SYNTAX_STRICT, &json, err);
 	key = rc == 0 ? mapping_type_key(type, json) : NULL;
 	if (key) {
+		options.is_typed = true;
 		type = protobuf_schema_any(schema, key->text);
 		if (!type)
 			rc = err_set(err, E_MALFORMED, "the schema has no message %.*s",
 				     STR(key->text));
 	}
 	if (rc == 0)
-		rc = protobuf_write_message(schema, type, json, key != NULL, &arena, bytes, err);
+		rc = protobuf_write_message(schema, type, json, options, &arena, bytes, err);
 	arena_fini(&arena);
 	return rc;
 }

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/utf8.h"
+#include "schema/avro_number.h"
 #include "schema/plain.h"
 #include "schema/protobuf_known.h"
 #include "schema/protobuf_logical.h"
@@ -19,6 +20,7 @@ struct writer {
 	struct out *out;
 	struct arena *arena; /* of the record */
 	unsigned depth;
+	bool is_lossless;
 	struct err *err;
 };
 
@@ -188,6 +190,9 @@ static int write_real(struct writer *w, const struct protobuf_field *field,
 		return write_bad(w, field, json);
 	if (isinf(v) && strpbrk(text, DIGITS))
 		return write_out_of_range(w, field->type, text);
+	if (w->is_lossless &&
+	    avro_number_check_round_trip(json, is_float ? AVRO_FLOAT : AVRO_DOUBLE, w->err) < 0)
+		return E_MALFORMED;
 	if (is_float) {
 		float narrow = (float)v;
 		uint32_t bits32;
@@ -662,10 +667,14 @@ static int write_message(struct writer *w, const struct protobuf_named *type,
 }
 
 int protobuf_write_message(const struct protobuf_schema *schema, const struct protobuf_named *type,
-			   const struct json_node *json, bool is_typed, struct arena *arena,
-			   struct out *out, struct err *err)
+			   const struct json_node *json, struct protobuf_write_options options,
+			   struct arena *arena, struct out *out, struct err *err)
 {
-	struct writer w = {.schema = schema, .out = out, .arena = arena, .err = err};
+	struct writer w = {.schema = schema,
+			   .out = out,
+			   .arena = arena,
+			   .is_lossless = options.is_lossless,
+			   .err = err};
 
-	return is_typed ? write_typed(&w, type, json) : write_message(&w, type, json);
+	return options.is_typed ? write_typed(&w, type, json) : write_message(&w, type, json);
 }

@@ -9,11 +9,16 @@
 
 #define PROTOBUF_TYPE_KEY "@type"
 
-/* `is_typed`: `json` has the form of an Any, with "@type". `arena` is for temporary data. */
+struct protobuf_write_options {
+	bool is_typed;    /* the JSON has the form of an Any, with "@type" */
+	bool is_lossless; /* a float or double must not be rounded */
+};
+
+/* `arena` is for temporary data. */
 MUST_USE int protobuf_write_message(const struct protobuf_schema *schema,
 				    const struct protobuf_named *type, const struct json_node *json,
-				    bool is_typed, struct arena *arena, struct out *out,
-				    struct err *err);
+				    struct protobuf_write_options options, struct arena *arena,
+				    struct out *out, struct err *err);
 
 /* Decodes a string in either Base64 alphabet. */
 MUST_USE int protobuf_write_base64(const struct json_node *json, struct out *out, struct err *err);

@@ -67,7 +67,7 @@ struct part {
 	const struct schema *current;
 	struct map reported_rules; /* of struct map_node, by name */
 	struct map origins;        /* of struct found_origin, by "TOPIC FINGERPRINT" */
-	bool has_reported_error, has_reported_origin;
+	bool has_reported_error, has_reported_origin, has_reported_rounding;
 	struct last_frame last_frame;
 	/* of the last call */
 	const struct str *fields; /* NULL: all */
@@ -772,8 +772,11 @@ int serde_root(struct serde *s, enum serde_part part, struct str topic, struct s
 
 /* ---- Encoding ----------------------------------------------------------------------------- */
 
+/* Rounding a float or double is the only loss that the writers do not always refuse. */
+enum rounding { ROUNDING_ALLOWED, ROUNDING_REFUSED };
+
 static int framed_write(struct serde *s, struct part *p, const struct schema *schema,
-			struct str text, struct err *err)
+			enum rounding rounding, struct str text, struct err *err)
 {
 	const struct avro_schema *avro = NULL;
 	const struct protobuf_schema *protobuf = NULL;
@@ -789,9 +792,15 @@ static int framed_write(struct serde *s, struct part *p, const struct schema *sc
 	if (rc < 0)
 		return err_add(err, rc, "schema %d", schema->id);
 	part_report_rule(s, p, schema->write_rule, "nothing is encrypted, transformed or checked");
+	out_reset(&p->bytes);
 	schema_write_frame(schema, &p->bytes);
+	if (avro && rounding == ROUNDING_REFUSED)
+		return avro_write_lossless(avro, s->decimals, text, &p->bytes, err);
 	if (avro)
 		return avro_write(avro, s->decimals, text, &p->bytes, err);
+	if (protobuf && rounding == ROUNDING_REFUSED)
+		return protobuf_write_lossless(protobuf, p->style, p->message, text, &p->bytes,
+					       err);
 	if (protobuf)
 		return protobuf_write(protobuf, p->style, p->message, text, &p->bytes, err);
 	out_bytes(&p->bytes, text.data, text.len);
@@ -807,7 +816,66 @@ static int framed_encode(struct serde *s, struct part *p, struct str topic, stru
 	const struct schema *schema;
 	int rc = part_schema_for(s, p, topic, text, &schema, err);
 
-	return rc < 0 ? rc : framed_write(s, p, schema, text, err);
+	return rc < 0 ? rc : framed_write(s, p, schema, ROUNDING_ALLOWED, text, err);
+}
+
+/* Rounds if it must, and warns the first time. */
+static int framed_write_rounded(struct serde *s, struct part *p, const struct schema *schema,
+				struct str text, struct err *err)
+{
+	struct err loss = {0};
+	int rc;
+
+	if (!p->has_reported_rounding &&
+	    framed_write(s, p, schema, ROUNDING_REFUSED, text, &loss) == 0)
+		return 0;
+	rc = framed_write(s, p, schema, ROUNDING_ALLOWED, text, err);
+	if (rc < 0 || p->has_reported_rounding)
+		return rc;
+	p->has_reported_rounding = true;
+	say_warn("a %s is rounded by schema %d: %s (--%s-schema-id selects a schema)", p->word,
+		 schema->id, err_message(&loss), p->word);
+	return 0;
+}
+
+static void part_report_latest(struct part *p, const struct schema *latest, const char *reason)
+{
+	if (!p->has_reported_origin)
+		say_warn("a %s %s: it is written with the subject's latest schema, id %d "
+			 "(--%s-schema-id selects one)",
+			 p->word, reason, latest->id, p->word);
+	p->has_reported_origin = true;
+}
+
+static bool text_is_details(struct serde *s, const struct part *p, const struct schema *schema,
+			    struct str text)
+{
+	const struct protobuf_schema *protobuf;
+
+	return schema->kind == SCHEMA_PROTOBUF && p->style == PROTOBUF_DETAILS &&
+	       schemas_protobuf(s->schemas, schema, &protobuf, NULL) == 0 &&
+	       protobuf_is_details(protobuf, text);
+}
+
+/* For a text that its original schema does not hold. It may have been edited for the latest one.
+ * If neither accepts it, the original's error stands. */
+static int framed_encode_edited(struct serde *s, struct part *p, struct str topic,
+				const struct schema *original, struct str text, struct err *err)
+{
+	const struct schema *latest;
+	int rc = part_schema_for(s, p, topic, text, &latest, err);
+
+	if (rc == E_INTERRUPTED)
+		return rc;
+	if (rc < 0)
+		return framed_write_rounded(s, p, original, text, err);
+	if (framed_write(s, p, latest, ROUNDING_REFUSED, text, &p->error) < 0) {
+		rc = framed_write_rounded(s, p, original, text, err);
+		if (rc == 0 || framed_write_rounded(s, p, latest, text, &p->error) < 0)
+			return rc;
+	}
+	part_report_latest(p, latest, "does not fit the schema that it was read with");
+	return 0;
 }
 
 static int framed_encode_from(struct serde *s, struct part *p, struct str topic,
@@ -825,27 +893,20 @@ static int framed_encode_from(struct serde *s, struct part *p, struct str topic,
 	if (rc < 0)
 		return rc;
 	if (schema) {
-		rc = framed_write(s, p, schema, text, err);
-		if (rc != E_MALFORMED)
+		rc = framed_write(s, p, schema, ROUNDING_REFUSED, text, err);
+		/* Details are written from their bytes: another schema could only miss the edit. */
+		if (rc != E_MALFORMED || text_is_details(s, p, schema, text))
 			return rc;
-		/* It may have been edited for the latest schema. If not, the first error stands. */
-		out_reset(&p->bytes);
-		if (framed_encode(s, p, topic, text, &p->error) < 0)
-			return rc;
-		reason = "does not fit the schema that it was read with";
-	} else {
-		rc = framed_encode(s, p, topic, text, err);
-		if (rc < 0)
-			return rc;
-		if (origin->fingerprint.len > 0)
-			reason = "was read with a schema that the topic's subject lacks";
+		return framed_encode_edited(s, p, topic, schema, text, err);
 	}
-	if (!p->has_reported_origin)
-		say_warn("a %s %s: it is written with the subject's latest schema, id %d "
-			 "(--%s-schema-id selects one)",
-			 p->word, reason, p->current->id, p->word);
-	p->has_reported_origin = true;
-	return 0;
+	if (origin->fingerprint.len > 0)
+		reason = "was read with a schema that the topic's subject lacks";
+	rc = part_schema_for(s, p, topic, text, &schema, err);
+	if (rc == 0)
+		rc = framed_write_rounded(s, p, schema, text, err);
+	if (rc == 0)
+		part_report_latest(p, schema, reason);
+	return rc;
 }
 
 /* Of valid JSON, only null begins with an n. */

@@ -160,8 +160,8 @@ static inline bool serde_origin_is_set(const struct serde_origin *origin)
 }
 
 /* serde_encode() with the schema of `origin`, unless the arguments select one. If the topic's
- * subject lacks that schema, or the text does not fit it, the subject's latest is used, and a
- * warning is logged once. */
+ * subject lacks that schema, or it would refuse or round the value, the subject's latest is used.
+ * A value that neither holds is rounded, by the origin's if possible. Each is logged once. */
 MUST_USE int serde_encode_from(struct serde *s, enum serde_part part, struct str topic,
 			       const struct serde_origin *origin, struct str text,
 			       struct slice *out, struct err *err);

@@ -120,6 +120,60 @@ last_id() { last 1 --json --value-format auto | jq .valueSchemaId; }
 	done
 }
 
+# payment FORMAT TYPE: a record whose key and value have an amount of that type.
+payment()
+{
+	local schema='{"type":"record","name":"P","fields":[{"name":"amount","type":"'$2'"}]}'
+
+	[ "$1" = avro ] || schema="syntax = \"proto3\"; message P { $2 amount = 1; }"
+	produce --{key,value}-format="$1" --{key,value}-schema="$schema" --{key,value}='{"amount":0.1}'
+}
+
+@test "replay: an edit that the old schema would round is written with the latest" {
+	local format formats part
+
+	for format in avro protobuf-json; do
+		formats=(--key-format "$format" --value-format "$format")
+		payment "$format" float
+		last 1 --json "${formats[@]}" >old.json
+		payment "$format" double
+		replays 2 "${formats[@]}"
+		for part in key value; do
+			run -0 produce --quiet --input json "${formats[@]}" \
+				< <(jq -c ".$part.amount = 1234567.89 | ., ." old.json)
+			out_has "a $part does not fit the schema that it was read with"
+			[ "${#lines[@]} $(last 1 --json "${formats[@]}" | jq ".$part.amount")" = "1 1234567.89" ]
+		done
+		run -0 produce --input json "${formats[@]}" < <(jq -c '.value.amount = 19.99' old.json)
+		out ""
+		[ "$(last_id)" = "$(jq .valueSchemaId old.json)" ]
+	done
+}
+
+@test "replay: an edit that no schema holds is rounded by its own, with one warning" {
+	local latest
+
+	payment avro float
+	last 1 --json --value-format avro | jq -c '.value.amount = 1234567.89' >edited.json
+	for latest in float int none; do
+		case $latest in
+		int) produce --value-format avro --value-schema '"int"' --value 1 ;;
+		none) T=$T-other && "$KAVKA_BIN" topics create -b "$BROKER" "$T" --partitions 1 --wait ;;
+		esac
+		run -0 produce --quiet --input json --value-format avro < <(cat edited.json edited.json)
+		out_has "amount: 1234567.89 becomes 1234567.9 as a float"
+		[ "${#lines[@]} $(last_id)" = "1 $(jq .valueSchemaId edited.json)" ]
+	done
+}
+
+@test "replay: edited Protobuf details are refused, even if the latest schema hides the edit" {
+	payment protobuf float
+	last 1 --json --value-format protobuf | jq -c '.value.fields.amount = 1234567.89' >edited.json
+	payment protobuf double
+	run -1 produce --input json --value-format protobuf <edited.json
+	out_has amount
+}
+
 @test "replay: another topic gets the line's schema only if it has no schemas of its own" {
 	two_events
 	T=$T-other

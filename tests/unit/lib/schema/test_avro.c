@@ -606,6 +606,58 @@ static void memory_is_bounded(void **state)
 	avro_schema_free(s);
 }
 
+static bool is_lossless(const char *schema, struct str json)
+{
+	struct avro_schema *s = schema_of(schema);
+	struct out bytes;
+	int rc;
+
+	out_init(&bytes, 1 << 20);
+	assert_int_equal(avro_write(s, AVRO_DECIMALS_CHECKED, json, &bytes, &err), 0);
+	rc = avro_write_lossless(s, AVRO_DECIMALS_CHECKED, json, &bytes, &err);
+	out_fini(&bytes);
+	avro_schema_free(s);
+	return rc == 0;
+}
+
+static void lossless_writing_refuses_only_what_reads_back_differently(void **state)
+{
+	static const struct {
+		const char *schema, *json;
+		bool is_lossless;
+	} cases[] = {
+		{"\"float\"", "1234567.89", false},
+		{"\"float\"", "1234567.90", true},
+		{"\"float\"", "16777217", false},
+		{"\"float\"", "1e-60", false},
+		{"\"float\"", "-0", true},
+		{"\"float\"", "\"-INF\"", true},
+		{"\"float\"", "0.10000000000000001", true},
+		{"\"double\"", "0.10000000000000001", true},
+		{"\"double\"", "5e-324", true},
+		{"\"double\"", "12345678901234567000", true},
+		{"\"double\"", "9007199254740993", false},
+		{"[\"null\",\"float\"]", "{\"float\":1234567.89}", false},
+		{"[\"float\",\"double\"]", "1234567.89", true},
+		{"{\"type\":\"record\",\"name\":\"R\",\"fields\":["
+		 "{\"name\":\"a\",\"type\":\"float\",\"default\":1234567.89}]}",
+		 "{}", true},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+		if (is_lossless(cases[i].schema, str_of(cases[i].json)) != cases[i].is_lossless)
+			fail_msg("%s as %s", cases[i].json, cases[i].schema);
+	/* Whatever the reader prints, for bit patterns spread over the whole range. */
+	for (unsigned long long i = 0; i < 2000; i++) {
+		char hex[17];
+
+		snprintf(hex, sizeof(hex), "%016llx", i * 0x9e3779b97f4a7c15);
+		assert_true(is_lossless("\"double\"", str_of(read_hex("\"double\"", hex))));
+		assert_true(is_lossless("\"float\"", str_of(read_hex("\"float\"", hex + 8))));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -626,6 +678,7 @@ int main(void)
 		cmocka_unit_test(decimals),
 		cmocka_unit_test(text_is_not_taken_for_a_decimal),
 		cmocka_unit_test(a_number_takes_the_branch_that_holds_it),
+		cmocka_unit_test(lossless_writing_refuses_only_what_reads_back_differently),
 		cmocka_unit_test(nested_unions_take_polynomial_time),
 		cmocka_unit_test(nesting_as_deep_as_jackson_allows),
 		cmocka_unit_test(long_names_are_refused),
