@@ -98,7 +98,7 @@ static int read_bounds(struct doctor *d, const struct group_view *g, struct posi
 	struct metadata_response *metadata;
 	struct position *partitions;
 	struct str *topics;
-	size_t topic_count = group_view_topics(g, a, &topics);
+	size_t topic_count = group_view_input_topics(g, a, &topics);
 	int rc = admin_metadata(d->client, topics, topic_count, a, &metadata, err);
 
 	if (rc < 0)
@@ -138,15 +138,7 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 	peek.targets = arena_array(&d->run->arena, count + 1, sizeof(*peek.targets));
 	for (size_t i = 0; i < count; i++) {
 		const struct position *p = &starts[i];
-		const struct position *commit = group_view_offset(g, p->topic, p->partition);
-		const struct lag_offsets at = {
-			.committed = commit ? commit->offset : -1,
-			.start = starts[i].error ? -1 : starts[i].offset,
-			.end = ends[i].error ? -1 : ends[i].offset,
-			.share_lag = group_view_share_lag(g, commit),
-			.has_error = commit && commit->error,
-			.is_streams = g->type == GROUP_STREAMS,
-		};
+		const struct lag_offsets at = lag_offsets_of(g, &starts[i], &ends[i]);
 		struct lag_sum lag = lag_of_partition(at);
 
 		lag_sum_add(&sum, lag);

@@ -94,20 +94,7 @@ bool groups_print_status(const struct group_view *g)
 
 struct lag_sum group_lag(const struct group_view *g)
 {
-	struct lag_sum sum = {0};
-
-	/* Before its first assignment, a group does not show which partitions it will read. */
-	if (g->partition_count == 0 && g->offset_count == 0 && g->member_count > 0)
-		sum.has_unknown = !str_is(g->state, "Stable");
-	for (unsigned i = 0; i < g->partition_count; i++) {
-		const struct group_partition *p = &g->partitions[i];
-
-		lag_sum_add(&sum, (struct lag_sum){.known = MAX(p->lag, (int64_t)0),
-						   .removed = p->removed,
-						   .uncommitted = p->uncommitted,
-						   .has_unknown = p->lag < 0});
-	}
-	return sum;
+	return g->lag ? *g->lag : (struct lag_sum){.has_unknown = true};
 }
 
 struct age group_partition_age(const struct group_view *g, const struct group_partition *p)
@@ -122,7 +109,8 @@ struct age group_age(const struct group_view *g)
 	struct age max = {.has_unknown = group_lag(g).has_unknown};
 
 	for (unsigned i = 0; i < g->partition_count; i++)
-		age_add(&max, group_partition_age(g, &g->partitions[i]));
+		if (!g->partitions[i].is_excluded)
+			age_add(&max, group_partition_age(g, &g->partitions[i]));
 	return max;
 }
 

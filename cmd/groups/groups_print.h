@@ -14,6 +14,7 @@ const char *epoch_cell(struct arena *a, int32_t epoch);
 /* The lag of a consumer or share group, which Apache's tools show only with an offset. */
 const char *lag_cell(struct arena *a, const struct group_partition *p);
 
+/* Unknown if the view has no total. */
 struct lag_sum group_lag(const struct group_view *g);
 /* Of the oldest unread record, when the view's records were fetched. */
 struct age group_age(const struct group_view *g);

@@ -297,6 +297,31 @@ static void partition_set_lag(const struct group_view *view, const struct positi
 		p->lag = p->end - p->committed;
 }
 
+/* The partitions that count for a group's lag, sorted. Its rows differ: they repeat a partition for
+ * each owner, include whatever is assigned, and depend on the options. */
+struct inputs {
+	struct position *items;
+	size_t count;
+};
+
+static struct lag_sum view_total_lag(const struct group_view *view, struct inputs inputs,
+				     const struct bounds *b)
+{
+	struct lag_sum sum = {0};
+
+	/* Before its first assignment, a group does not show which partitions it will read. */
+	if (inputs.count == 0 && view->member_count > 0)
+		sum.has_unknown = !str_is(view->state, "Stable");
+	for (size_t i = 0; i < inputs.count; i++) {
+		const struct position *p = &inputs.items[i];
+		ptrdiff_t at = position_find(b->ends, b->count, p->topic, p->partition) - b->ends;
+		struct lag_offsets offsets = lag_offsets_of(view, &b->starts[at], &b->ends[at]);
+
+		lag_sum_add(&sum, lag_of_partition(offsets));
+	}
+	return sum;
+}
+
 static void view_add_lags(const struct groups *g, struct group_view *view, const struct bounds *b)
 {
 	struct group_partition *rows = (struct group_partition *)view->partitions;
@@ -308,8 +333,12 @@ static void view_add_lags(const struct groups *g, struct group_view *view, const
 
 		p->start = bounds_find(b->starts, b->count, p);
 		p->end = bounds_find(b->ends, b->count, p);
-		partition_set_lag(view, offset, p);
-		if (p->lag != 0 || (!g->args->lag_only && (offset || p->owner)))
+		if (!p->is_excluded)
+			partition_set_lag(view, offset, p);
+
+		bool may_lag = !p->is_excluded && p->lag != 0;
+
+		if (may_lag || (!g->args->lag_only && (offset || p->owner)))
 			rows[kept++] = *p;
 	}
 	view->partition_count = kept;
@@ -400,24 +429,36 @@ static int32_t known_partition_count(void *client, struct str topic)
 	return client_topic(client, topic)->partition_count;
 }
 
-/* Appends the partitions that count for the lag and have no row yet. */
-static void view_add_remaining(struct groups *g, struct group_view *view)
+/* Marks the rows that are not inputs, and appends the inputs that have no row. With `keeps_rows`,
+ * those are dropped from the result instead. */
+static struct inputs view_match_inputs(struct groups *g, struct group_view *view, bool keeps_rows)
 {
 	struct position *all;
 	size_t count = lag_partitions(view, known_partition_count, g->client, g->arena, &all);
 	bool *has_row = arena_array(g->arena, count + 1, sizeof(*has_row));
 	struct group_partition *rows =
 		arena_array(g->arena, view->partition_count + count + 1, sizeof(*rows));
+	size_t kept = 0;
 
 	for (unsigned i = 0; i < view->partition_count; i++) {
-		rows[i] = view->partitions[i];
-		has_row[position_find(all, count, rows[i].topic, rows[i].partition) - all] = true;
+		const struct group_partition *p = &view->partitions[i];
+		const struct position *input = position_find(all, count, p->topic, p->partition);
+
+		rows[i] = *p;
+		rows[i].is_excluded = !input;
+		if (input)
+			has_row[input - all] = true;
 	}
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
+		if (!has_row[i] && keeps_rows)
+			continue;
 		if (!has_row[i])
 			rows[view->partition_count++] =
 				view_row(g, view, all[i].topic, all[i].partition, NULL);
+		all[kept++] = all[i];
+	}
 	view->partitions = rows;
+	return (struct inputs){all, kept};
 }
 
 size_t groups_each_topic(struct groups *g, const struct group_view *views, size_t count,
@@ -443,18 +484,23 @@ int groups_read_lags(struct groups *g, struct group_view *views, size_t count, s
 	bool keeps_rows = (g->args->peek && g->args->topics.count > 0) ||
 			  (g->policy.omits_advice && g->format == OUTPUT_TEXT &&
 			   !groups_given(g->run, "watch"));
+	struct inputs *inputs = arena_array(g->arena, count + 1, sizeof(*inputs));
+	struct lag_sum *totals = arena_array(g->arena, count + 1, sizeof(*totals));
 	struct bounds bounds;
 	int rc = 0;
 
 	if (groups_each_topic(g, views, count, client_expect_topic) > 0)
 		rc = client_refresh_wait(g->client, err);
-	for (size_t i = 0; rc == 0 && !keeps_rows && i < count; i++)
+	for (size_t i = 0; rc == 0 && i < count; i++)
 		if (views[i].partitions)
-			view_add_remaining(g, &views[i]);
+			inputs[i] = view_match_inputs(g, &views[i], keeps_rows);
 	if (rc == 0)
 		rc = bounds_read(g, views, count, &bounds, err);
-	for (size_t i = 0; rc == 0 && i < count; i++)
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		totals[i] = view_total_lag(&views[i], inputs[i], &bounds);
+		views[i].lag = &totals[i];
 		view_add_lags(g, &views[i], &bounds);
+	}
 	groups_each_topic(g, views, count, client_unwant_topic);
 	return rc;
 }

@@ -214,7 +214,7 @@ static void table_offsets(struct grid *t, const struct group_view *g, bool shows
 		cells[at++] = p->owner ? text_of(t->arena, p->owner->id) : NULL;
 		cells[at] = p->owner ? text_of(t->arena, p->owner->host) : NULL;
 		grid_row(t, cells);
-		if (p->lag != 0)
+		if (p->lag != 0 && !p->is_excluded)
 			grid_tone(t, 5, TONE_YELLOW);
 	}
 }

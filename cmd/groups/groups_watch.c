@@ -40,7 +40,6 @@ struct watch {
 	struct arena arena, next;
 	struct group_view *views;
 	unsigned count;
-	bool is_stale; /* the latest look failed */
 	struct err failed;
 	/* the screen's last text, to be cut anew when the window changes */
 	struct out text;
@@ -86,7 +85,6 @@ static void watch_take(struct watch *w, struct group_view *views, unsigned count
 	w->next = arena;
 	w->views = views;
 	w->count = count;
-	w->is_stale = false;
 	lag_sample_take(&w->sample, views, count, clock_mono_ms());
 }
 
@@ -96,13 +94,13 @@ static void watch_forget_lags(struct watch *w)
 	for (unsigned i = 0; i < w->count; i++) {
 		struct group_partition *rows = (struct group_partition *)w->views[i].partitions;
 
+		w->views[i].lag = NULL;
 		for (unsigned n = 0; n < w->views[i].partition_count; n++) {
 			rows[n].end = rows[n].lag = OFFSET_UNKNOWN;
 			rows[n].removed = rows[n].uncommitted = 0;
 			rows[n].unread = NULL;
 		}
 	}
-	w->is_stale = true;
 	lag_sample_take(&w->sample, NULL, 0, clock_mono_ms());
 }
 
@@ -195,18 +193,15 @@ static void show_json(struct watch *w)
 {
 	for (unsigned i = 0; i < w->count; i++) {
 		const struct group_view *g = &w->views[i];
-		struct lag_sum lag = group_lag(g);
 		struct json_out j = {0};
 
-		/* --lag-only may have left no partition to show that the view is out of date. */
-		lag.has_unknown |= w->is_stale;
 		json_out_open(&j, NULL, '{');
 		json_out_int(&j, "timestamp", clock_wall_ms());
 		json_out_str(&j, "group", g->id);
 		json_out_str(&j, "state", g->state);
-		lag_sum_json(&j, lag);
+		lag_sum_json(&j, group_lag(g));
 		if (g->unread_at_ms)
-			age_json(&j, w->is_stale ? AGE_UNKNOWN : group_age(g));
+			age_json(&j, group_age(g));
 		json_out_open(&j, "offsets", '[');
 		for (unsigned n = 0; n < g->partition_count; n++) {
 			const struct group_partition *p = &g->partitions[n];

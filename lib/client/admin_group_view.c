@@ -434,7 +434,8 @@ int64_t group_view_share_lag(const struct group_view *view, const struct positio
 	return offset && view->share_lags ? view->share_lags[offset - view->offsets] : -1;
 }
 
-size_t group_view_topics(const struct group_view *view, struct arena *a, struct str **out)
+static size_t view_topics(const struct group_view *view, bool wants_inputs, struct arena *a,
+			  struct str **out)
 {
 	const struct group_member *end = view->members + view->member_count;
 	size_t max = view->offset_count + view->source_topic_count + view->repartition_topic_count;
@@ -453,6 +454,9 @@ size_t group_view_topics(const struct group_view *view, struct arena *a, struct 
 	for (const struct group_member *m = view->members; m < end; m++) {
 		for (unsigned i = 0; i < m->topic_count; i++)
 			topics[count++] = m->topics[i];
+		/* A classic subscription, if it is known, also names the matches of a pattern. */
+		if (wants_inputs && view->type == GROUP_CLASSIC && m->topic_count > 0)
+			continue;
 		for (unsigned i = 0; i < m->assignment_count; i++)
 			topics[count++] = m->assignment[i].topic;
 		/* The topics that a regular expression matches appear here first. */
@@ -464,4 +468,14 @@ size_t group_view_topics(const struct group_view *view, struct arena *a, struct 
 		if (kept == 0 || !str_eq(topics[kept - 1], topics[i]))
 			topics[kept++] = topics[i];
 	return kept;
+}
+
+size_t group_view_topics(const struct group_view *view, struct arena *a, struct str **out)
+{
+	return view_topics(view, false, a, out);
+}
+
+size_t group_view_input_topics(const struct group_view *view, struct arena *a, struct str **out)
+{
+	return view_topics(view, true, a, out);
 }

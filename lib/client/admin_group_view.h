@@ -56,6 +56,7 @@ struct group_member {
 
 #define OFFSET_UNKNOWN INT64_MIN
 
+struct lag_sum;
 struct peek_target;
 
 /* A partition's offset, joined with its owner and its log. */
@@ -70,6 +71,7 @@ struct group_partition {
 	int32_t leader_epoch;             /* of the commit, -1: unknown */
 	int16_t error;                    /* why `committed` could not be read, or 0 */
 	int16_t log_error;                /* why the log's end or start could not be, or 0 */
+	bool is_excluded;                 /* assigned, but not an input: it has no lag */
 	const struct group_member *owner; /* NULL: no member, or several */
 	const struct peek_target *unread; /* the next records; NULL: they were not fetched */
 };
@@ -107,6 +109,7 @@ struct group_view {
 	size_t offset_count;
 
 	/* Left to callers that compute the lag. */
+	const struct lag_sum *lag; /* the total, whichever partitions are shown */
 	const struct group_partition *partitions;
 	unsigned partition_count;
 	int64_t unread_at_ms; /* the wall time when `unread` was fetched; 0: it was not */
@@ -117,6 +120,9 @@ bool group_view_reads_topics(const struct group_view *view);
 /* Gives the topics that the group subscribes to, is assigned or has offsets in, sorted and
  * distinct, and returns their number. */
 size_t group_view_topics(const struct group_view *view, struct arena *a, struct str **out);
+/* The same without the topics that a classic group is only assigned, with neither a subscription
+ * nor an offset. Its own assignor may add those, as Faust's does with changelogs. */
+size_t group_view_input_topics(const struct group_view *view, struct arena *a, struct str **out);
 /* NULL if view->offsets lacks the partition. */
 const struct position *group_view_offset(const struct group_view *view, struct str topic,
 					 int32_t partition);

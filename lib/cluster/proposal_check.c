@@ -236,7 +236,7 @@ static int64_t unread_count(const struct check *c, const struct cluster_topic *t
 static void check_group(const struct check *c, const struct group_view *group, struct tally *unread)
 {
 	struct str *names;
-	size_t name_count = group_view_topics(group, c->arena, &names);
+	size_t name_count = group_view_input_topics(group, c->arena, &names);
 
 	for (size_t i = 0; i < name_count; i++) {
 		const struct cluster_topic *t = cluster_state_topic(&c->before, names[i]);

@@ -325,6 +325,30 @@ static const char *partition_remark(struct arena *a, const struct backlog_partit
 	return "";
 }
 
+/* Of the topics without any commit, the one with the most lag; null if none has a lag. The
+ * partitions of a topic are adjacent. */
+static struct str survey_uncommitted_topic(const struct survey *s)
+{
+	struct str worst = STR_NULL;
+	int64_t worst_lag = 0;
+
+	for (size_t i = 0; i < s->count;) {
+		struct str topic = s->partitions[i]->topic;
+		bool has_commit = false;
+		int64_t lag = 0;
+
+		for (; i < s->count && str_eq(s->partitions[i]->topic, topic); i++) {
+			has_commit |= s->partitions[i]->committed >= 0;
+			lag += partition_lag(s->partitions[i]);
+		}
+		if (!has_commit && lag > worst_lag) {
+			worst = topic;
+			worst_lag = lag;
+		}
+	}
+	return worst;
+}
+
 int backlog_check(struct backlog *b, struct poller *p, const struct view *view,
 		  const struct group_view *group, struct err *err)
 {
@@ -333,6 +357,7 @@ int backlog_check(struct backlog *b, struct poller *p, const struct view *view,
 	size_t behind_count = 0;
 	int rc = survey_offsets(&s, group, err);
 
+	b->uncommitted_topic = STR_NULL;
 	if (rc == 0)
 		rc = survey_scan(&s, err);
 	if (rc < 0)
@@ -348,6 +373,7 @@ int backlog_check(struct backlog *b, struct poller *p, const struct view *view,
 	}
 	if (!worst || b->lag <= MAX(b->lag_max, (int64_t)0))
 		return 0;
+	b->uncommitted_topic = survey_uncommitted_topic(&s);
 	return err_set(err, E_AGAIN, "group %.*s has a lag of %" PRId64 " in %s%.*s-%d%s",
 		       STR(group->id), b->lag,
 		       behind_count > 1

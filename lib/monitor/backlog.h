@@ -17,6 +17,8 @@ struct backlog {
 	int64_t lag; /* as last measured; -1: unknown */
 	/* Not part of the lag: offsets between the commits and the log start offsets above them. */
 	int64_t removed;
+	/* After a check that found too much lag: a topic with lag but no commits, or null. */
+	struct str uncommitted_topic;
 
 	/* private */
 	struct arena arena;

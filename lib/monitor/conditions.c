@@ -224,13 +224,20 @@ static int check_caught_up(struct conditions *all, struct condition *c, const st
 	/* A classic group reveals its subscriptions only when it is stable. */
 	if (g->member_count > 0 && !str_is(g->state, "Stable"))
 		return check_stable(p, g, 1, err);
-	count = group_view_topics(g, &p->arena, &topics);
+	count = group_view_input_topics(g, &p->arena, &topics);
 	if (count == 0)
 		return err_set(err, E_AGAIN, "group %.*s has neither offsets nor subscriptions",
 			       STR(g->id));
 	rc = poller_view(p, topics, count, &own, err);
-	if (rc == 0)
-		rc = backlog_check(&c->backlog, p, &own, g, err);
+	if (rc < 0)
+		return rc;
+	rc = backlog_check(&c->backlog, p, &own, g, err);
+	if (!str_is_null(c->backlog.uncommitted_topic))
+		return err_set(err, rc,
+			       "%s; it has no commits in topic %.*s (--topic selects the topics to "
+			       "wait for)",
+			       arena_strdup(&p->arena, err_message(err)),
+			       STR(c->backlog.uncommitted_topic));
 	return rc < 0 ? rc : poller_confirm(p, &own, err);
 }
 

@@ -20,7 +20,7 @@ size_t lag_partitions(const struct group_view *view, lag_partition_count_fn part
 		      void *ctx, struct arena *a, struct position **out)
 {
 	struct str *topics;
-	size_t topic_count = group_view_topics(view, a, &topics);
+	size_t topic_count = group_view_input_topics(view, a, &topics);
 	size_t max = view->offset_count, count = 0, kept = 0;
 
 	for (size_t i = 0; i < topic_count; i++)
@@ -39,9 +39,13 @@ size_t lag_partitions(const struct group_view *view, lag_partition_count_fn part
 	for (unsigned i = 0; i < view->member_count; i++) {
 		const struct group_member *m = &view->members[i];
 
-		for (unsigned n = 0; n < m->assignment_count; n++)
-			all[count++] = (struct position){.topic = m->assignment[n].topic,
-							 .partition = m->assignment[n].partition};
+		for (unsigned n = 0; n < m->assignment_count; n++) {
+			const struct group_assignment *at = &m->assignment[n];
+
+			if (bsearch(&at->topic, topics, topic_count, sizeof(*topics), str_order))
+				all[count++] = (struct position){.topic = at->topic,
+								 .partition = at->partition};
+		}
 	}
 	qsort(all, count, sizeof(*all), lag_partition_order);
 	for (size_t i = 0; i < count; i++)
@@ -50,6 +54,21 @@ size_t lag_partitions(const struct group_view *view, lag_partition_count_fn part
 							.partition = all[i].partition};
 	*out = all;
 	return kept;
+}
+
+struct lag_offsets lag_offsets_of(const struct group_view *view, const struct position *start,
+				  const struct position *end)
+{
+	const struct position *commit = group_view_offset(view, end->topic, end->partition);
+
+	return (struct lag_offsets){
+		.committed = commit ? commit->offset : -1,
+		.start = start->error ? -1 : start->offset,
+		.end = end->error ? -1 : end->offset,
+		.share_lag = group_view_share_lag(view, commit),
+		.has_error = commit && commit->error,
+		.is_streams = view->type == GROUP_STREAMS,
+	};
 }
 
 struct lag_sum lag_of_partition(struct lag_offsets at)

@@ -36,10 +36,13 @@ struct lag_offsets {
 /* 0 for an unknown topic. */
 typedef int32_t (*lag_partition_count_fn)(void *ctx, struct str topic);
 
-/* Gives the partitions that count, sorted, and returns their number: those that the group has an
- * offset in or is assigned, and all others of the topics that it reads. Borrows the names. */
+/* Gives the partitions that count, sorted and distinct, and returns their number: all those of
+ * group_view_input_topics(). Borrows the names. */
 size_t lag_partitions(const struct group_view *view, lag_partition_count_fn partition_count,
 		      void *ctx, struct arena *a, struct position **out);
+/* Joins the results of looking up a partition's start and end with the group's offset in it. */
+struct lag_offsets lag_offsets_of(const struct group_view *view, const struct position *start,
+				  const struct position *end);
 /* Unknown if an offset could not be fetched, or if the commit lies beyond the end. */
 struct lag_sum lag_of_partition(struct lag_offsets at);
 

@@ -66,8 +66,13 @@ static void group_add_partitions(struct sampler *s, const struct group_view *vie
 	for (int32_t m = 0; m < g->member_count; m++) {
 		const struct top_assigned *assigned = g->members[m].assigned;
 
-		for (int32_t i = 0; i < g->members[m].partition_count; i++)
-			group_partition(g, assigned[i].topic, assigned[i].partition)->member = m;
+		for (int32_t i = 0; i < g->members[m].partition_count; i++) {
+			struct top_group_partition *p =
+				group_partition(g, assigned[i].topic, assigned[i].partition);
+
+			if (p)
+				p->member = m;
+		}
 	}
 }
 

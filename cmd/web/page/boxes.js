@@ -191,10 +191,13 @@ function memberBox(pressed) {
 
 	return {
 		node: el("li", button),
-		update({ member, reads: partitions, key, chosen }) {
+		update({ group, member, reads: partitions, key, chosen }) {
+			/* A topic that is only assigned, such as a changelog, has no lag. */
+			const isUnknown = (one) =>
+				one.lag === null && group.offsets.some(({ topic }) => topic === one.topic);
 			const sum = (name) => partitions.reduce((all, one) => all + (one[name] ?? 0), 0);
 			const minimumLag = sum("lag");
-			const totalLag = partitions.some((one) => one.lag === null) ? null : minimumLag;
+			const totalLag = partitions.some(isUnknown) ? null : minimumLag;
 			const behind = lagText({ totalLag, minimumLag, removedRecords: sum("removedRecords") });
 
 			button.dataset.name = key;

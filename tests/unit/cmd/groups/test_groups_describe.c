@@ -80,17 +80,15 @@ static struct lag_sum total_lag(enum group_type type, int64_t committed, int64_t
 				int16_t log_error)
 {
 	const struct str t = STR_LIT("t");
-	struct group_partition partitions[] = {
-		{.topic = t}, {.topic = t, .partition = 1, .committed = committed}};
+	struct position offsets[] = {{.topic = t},
+				     {.topic = t, .partition = 1, .offset = committed}};
 	struct position starts[] = {{.topic = t}, {.topic = t, .partition = 1, .offset = start}};
 	struct position ends[] = {{.topic = t},
 				  {.topic = t, .partition = 1, .offset = 100, .error = log_error}};
-	struct group_view view = {.type = type, .partitions = partitions, .partition_count = 2};
-	const struct groups_args args = {0};
-	const struct groups g = {.args = &args};
+	struct group_view view = {.type = type, .offsets = offsets, .offset_count = 2};
 
-	view_add_lags(&g, &view, &(struct bounds){starts, ends, 2});
-	return group_lag(&view);
+	return view_total_lag(&view, (struct inputs){offsets, 2},
+			      &(struct bounds){starts, ends, 2});
 }
 
 static void a_total_with_an_unknown_part_is_unknown(void **state)
@@ -115,6 +113,25 @@ static void removed_records_are_counted(void **state)
 	assert_int_equal(total_lag(GROUP_CONSUMER, 40, 41, 0).known, 60);
 }
 
+static void a_pattern_counts_by_its_assignment(void **state)
+{
+	const struct str named = STR_LIT("named");
+	const struct group_assignment matched = {STR_LIT("matched"), 0};
+	const struct group_member member = {
+		.topics = &named, .topic_count = 1, .assignment = &matched, .assignment_count = 1};
+	struct group_view view = {.type = GROUP_CONSUMER, .members = &member, .member_count = 1};
+	struct arena arena;
+	struct str *topics;
+
+	(void)state;
+	arena_init(&arena);
+	assert_int_equal(group_view_input_topics(&view, &arena, &topics), 2);
+	/* A classic member would have named the match. */
+	view.type = GROUP_CLASSIC;
+	assert_int_equal(group_view_input_topics(&view, &arena, &topics), 1);
+	arena_fini(&arena);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -122,6 +139,7 @@ int main(void)
 		cmocka_unit_test(a_missing_end_offset_is_reported_and_fails_where_apache_does),
 		cmocka_unit_test(a_total_with_an_unknown_part_is_unknown),
 		cmocka_unit_test(removed_records_are_counted),
+		cmocka_unit_test(a_pattern_counts_by_its_assignment),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
