@@ -5,6 +5,9 @@
  *
  * The first records of a transaction in a partition wait until its coordinator has said that the
  * partition belongs to it (txn/verify.h).
+ *
+ * Every retriable error is recorded on the partition's shard, so that an idempotent producer's
+ * later batches cannot overtake the refused one (replica/refusals.h).
  * Source: KafkaApis.handleProduceRequest, ReplicaManager.appendRecords.
  */
 #include "api/handlers.h"
@@ -12,6 +15,7 @@
 #include "base/say.h"
 #include "config/config.h"
 #include "metrics/metrics.h"
+#include "replica/refusals.h"
 #include "request/authorize.h"
 #include "request/fanout.h"
 #include "request/partitions.h"
@@ -34,6 +38,14 @@ struct produce_item {
 	struct leader_hint leader; /* with NOT_LEADER_OR_FOLLOWER */
 	struct txn_check check;
 	struct append_txn txn;
+	struct produce_attempt attempt;
+};
+
+/* A batch that the connection's shard refused with a retriable error. */
+struct unrouted_batch {
+	struct produce_attempt attempt;
+	enum kafka_error error;
+	struct unrouted_batch *next;
 };
 
 struct produce {
@@ -41,6 +53,12 @@ struct produce {
 	const struct produce_request *body;
 	struct produce_response *response;
 	struct fanout *fanout;
+	struct unrouted_batch *unrouted;
+};
+
+struct unrouted_call {
+	struct shard_call call;
+	const struct produce *produce;
 };
 
 static void produce_append(struct fanout_item *at);
@@ -138,6 +156,75 @@ static enum kafka_error produce_authorize(struct request *r, const struct image_
 	return request_check_topic(r, ACL_WRITE, topic, asked);
 }
 
+/* The result borrows from the response, which outlives the frame. */
+static struct produce_attempt
+produce_attempt_of(const struct request *r,
+		   const struct produce_response_topic_produce_response *topic,
+		   const struct produce_request_partition_produce_data *in)
+{
+	struct str id = {(const char *)topic->topic_id.bytes, sizeof(topic->topic_id.bytes)};
+	struct produce_attempt attempt = {
+		.topic = r->version >= 13 ? id : topic->name,
+		.partition = in->index,
+		.producer_id = NO_PRODUCER_ID,
+		.connection = r->conn_watchers,
+	};
+	struct batch b;
+
+	if (!in->records.data || batch_parse(&b, in->records.data, in->records.len) < 0 ||
+	    b.base_sequence < 0 || b.last_offset_delta < 0)
+		return attempt;
+	attempt.producer_id = b.producer_id;
+	attempt.producer_epoch = b.producer_epoch;
+	attempt.base_sequence = b.base_sequence;
+	attempt.last_sequence = batch_last_sequence(&b);
+	return attempt;
+}
+
+static void unrouted_add(struct produce *pr, struct produce_attempt attempt, enum kafka_error error)
+{
+	struct unrouted_batch *batch;
+
+	if (attempt.producer_id < 0 || !kafka_error_is_retriable(error))
+		return;
+	batch = arena_alloc(&pr->request->arena, sizeof(*batch));
+	*batch = (struct unrouted_batch){attempt, error, pr->unrouted};
+	pr->unrouted = batch;
+}
+
+static void unrouted_there(struct shard_call *call, struct shard *on)
+{
+	const struct produce *pr = CONTAINER_OF(call, struct unrouted_call, call)->produce;
+
+	if (!on->replicas)
+		return;
+	for (const struct unrouted_batch *b = pr->unrouted; b; b = b->next)
+		refusals_note_error(on->replicas, &b->attempt, b->error);
+}
+
+static void unrouted_back(struct shard_call *call)
+{
+	request_done(CONTAINER_OF(call, struct unrouted_call, call)->produce->request);
+}
+
+/* Any shard may come to own a partition of a topic that is still unknown. The calls arrive before
+ * the connection's next request. */
+static void unrouted_broadcast(const struct produce *pr)
+{
+	struct request *r = pr->request;
+	const struct broker *broker = r->shard->broker;
+
+	for (unsigned i = 0; i < broker->shard_count; i++) {
+		struct unrouted_call *c = arena_zalloc(&r->arena, sizeof(*c));
+
+		c->call.there = unrouted_there;
+		c->call.back = unrouted_back;
+		c->produce = pr;
+		request_hold(r);
+		request_call(r, broker->shards[i], &c->call);
+	}
+}
+
 void handle_produce(struct request *r)
 {
 	static const struct topic_list list = {
@@ -192,16 +279,20 @@ void handle_produce(struct request *r)
 			out->partition_responses[j].index = data->index;
 			if (error != KERR_NONE) {
 				produce_fail(&out->partition_responses[j], error);
+				unrouted_add(pr, produce_attempt_of(r, out, data), error);
 				continue;
 			}
 			item = arena_zalloc(&r->arena, sizeof(*item));
 			item->in = data;
 			item->out = &out->partition_responses[j];
 			item->topic = name;
+			item->attempt = produce_attempt_of(r, out, data);
 			item->leader = (struct leader_hint){-1, -1};
 			fanout_add(pr->fanout, topic->id, data->index, NULL, item);
 		}
 	}
+	if (pr->unrouted)
+		unrouted_broadcast(pr);
 	fanout_start(pr->fanout);
 	request_done(r);
 }
@@ -222,6 +313,12 @@ static enum kafka_error produce_check_error(const struct request *r, enum kafka_
 	}
 }
 
+static void produce_refuse(struct produce_item *item, enum kafka_error error)
+{
+	produce_fail(item->out, error);
+	refusals_note_error(item->at->part->on->replicas, &item->attempt, error);
+}
+
 static void produce_checked(struct txn_check *check, enum kafka_error error)
 {
 	struct produce_item *item = CONTAINER_OF(check, struct produce_item, check);
@@ -231,7 +328,7 @@ static void produce_checked(struct txn_check *check, enum kafka_error error)
 		produce_append(item->at);
 		return;
 	}
-	produce_fail(item->out, produce_check_error(part->fanout->request, error));
+	produce_refuse(item, produce_check_error(part->fanout->request, error));
 	item->out->error_message =
 		str_of(arena_printf(&part->call.arena,
 				    "Unable to verify the partition has been added to the "
@@ -343,7 +440,7 @@ static void produce_committed(struct commit_waiter *w, enum kafka_error error)
 	struct produce_item *item = CONTAINER_OF(w, struct produce_item, waiter);
 
 	if (error != KERR_NONE)
-		produce_fail(item->out, error);
+		produce_refuse(item, error);
 	if (error == KERR_NOT_LEADER_OR_FOLLOWER)
 		item->leader =
 			leader_hint_of(item->at->part->on, item->at->topic_id, item->at->index);
@@ -376,8 +473,19 @@ static void produce_late(struct fanout_item *at)
 
 	txn_check_cancel(&item->check);
 	commit_waiter_cancel(&item->waiter);
-	produce_fail(item->out, KERR_REQUEST_TIMED_OUT);
+	produce_refuse(item, KERR_REQUEST_TIMED_OUT);
 	fanout_waited(at);
+}
+
+static void produce_append_in_order(struct produce_item *item, struct partition *p, int16_t acks,
+				    struct append_result *result)
+{
+	result->error = refusals_check(p, &item->attempt);
+	if (result->error != KERR_NONE)
+		return;
+	partition_append_txn(p, item->in->records, APPEND_CLIENT, acks, &item->txn,
+			     &item->at->part->call.arena, result);
+	refusals_note_append(p, &item->attempt, result->error);
 }
 
 static void produce_append(struct fanout_item *at)
@@ -403,8 +511,9 @@ static void produce_append(struct fanout_item *at)
 	if (p && pr->body->acks == 1 && FAULT(acks_one_unwritten))
 		result = (struct append_result){.base_offset = partition_log_end_offset(p)};
 	else if (p)
-		partition_append_txn(p, item->in->records, APPEND_CLIENT, pr->body->acks,
-				     &item->txn, &part->call.arena, &result);
+		produce_append_in_order(item, p, pr->body->acks, &result);
+	else
+		refusals_note_error(part->on->replicas, &item->attempt, result.error);
 	if (p && produce_error_is_of_records(result.error))
 		result.log_start_offset = partition_log_start_offset(p);
 	produce_set_result(item, &result, &part->call.arena);

@@ -1,5 +1,7 @@
 /* What a partition remembers of idempotent and transactional producers.
  * Source: ProducerStateManager.java, ProducerAppendInfo.java, ProducerStateEntry.java. */
+#include "log/producers.h"
+
 #include "base/err.h"
 #include "base/fault.h"
 #include "base/mem.h"
@@ -113,6 +115,28 @@ static int32_t last_sequence(const struct producer *producer)
 				     : NO_SEQUENCE;
 }
 
+static int32_t next_sequence(const struct producer *producer, int16_t producer_epoch)
+{
+	int32_t last = last_sequence(producer);
+
+	if (producer_epoch < producer->producer_epoch)
+		return NO_SEQUENCE;
+	if (producer_epoch > producer->producer_epoch || last == INT32_MAX)
+		return 0;
+	return last + 1;
+}
+
+bool log_next_sequence(const struct log *log, int64_t producer_id, int16_t producer_epoch,
+		       int32_t *sequence)
+{
+	const struct producer *producer = producers_get(&log->producers, producer_id);
+
+	if (!producer || producer->producer_epoch == NO_PRODUCER_EPOCH)
+		return false;
+	*sequence = next_sequence(producer, producer_epoch);
+	return true;
+}
+
 static const struct producer_batch *find_duplicate(const struct producer *producer,
 						   const struct batch *b)
 {
@@ -156,7 +180,6 @@ static enum kafka_error check_sequence(const struct log *log, const struct produ
 				       const struct batch *b, const char **text)
 {
 	const struct txn_verification *v = verification_get(&log->producers, b->producer_id);
-	int32_t last;
 
 	*text = "out of order sequence number";
 	if (v && b->base_sequence > v->lowest_sequence)
@@ -167,10 +190,7 @@ static enum kafka_error check_sequence(const struct log *log, const struct produ
 		*text = NULL;
 		return KERR_NONE;
 	}
-	last = last_sequence(producer);
-	if (producer->producer_epoch != b->producer_epoch
-		    ? b->base_sequence != 0
-		    : b->base_sequence != (last == INT32_MAX ? 0 : last + 1))
+	if (b->base_sequence != next_sequence(producer, b->producer_epoch))
 		return KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
 	*text = NULL;
 	return KERR_NONE;

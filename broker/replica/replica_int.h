@@ -4,6 +4,7 @@
 
 #include "log/cleaner.h"
 #include "metadata/image.h"
+#include "replica/refusals.h"
 #include "replica/replica.h"
 #include "replica/restored.h"
 
@@ -24,6 +25,7 @@ struct replica_set {
 	bool has_directories;        /* its metadata.version assigns replicas to directories */
 	struct log_pool *pool;
 	struct scrubber *scrubber;
+	struct refusals refusals;
 	struct replica_dir *dirs;
 	unsigned dir_count;
 	struct map partitions;    /* by topic id and index */

@@ -54,6 +54,7 @@ struct replica_set *replica_set_new(const struct replica_options *options)
 		set->dirs[i].is_offline = options->dirs[i]->is_offline;
 		set->dirs[i].is_reported = set->dirs[i].is_offline;
 	}
+	refusals_init(&set->refusals);
 	map_init(&set->partitions);
 	map_init(&set->found);
 	map_init(&set->recreated);
@@ -121,6 +122,7 @@ void replica_set_free(struct replica_set *set)
 		partition_free(p);
 	}
 	map_fini(&set->partitions);
+	refusals_fini(&set->refusals);
 	found_free(set);
 	map_fini(&set->openings);
 	for (unsigned i = 0; i < set->dir_count; i++)
