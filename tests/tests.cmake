@@ -155,7 +155,7 @@ add_executable(sim_cluster tests/sim/cluster.c tests/sim/shards.c tests/sim/link
 	tests/sim/consumers.c tests/sim/transactors.c tests/sim/members.c tests/sim/team.c
 	tests/sim/subscribers.c tests/sim/sharers.c tests/sim/promises.c tests/sim/keys.c
 	tests/sim/transfers.c tests/sim/auditor.c tests/sim/committers.c tests/sim/scenarios.c
-	tests/sim/records.c tests/sim/recovery.c
+	tests/sim/records.c tests/sim/recovery.c tests/sim/retries.c
 	tests/sim/admin.c tests/sim/mover.c tests/sim/checks.c
 	tests/sim/damage.c tests/sim/store.c tests/sim/tiering.c tests/sim/control_view.c
 	tests/sim/committed.c tests/sim/agreed.c tests/sim/disk.c tests/sim/world.c tests/sim/run.c)

@@ -185,6 +185,9 @@ void scenario_damage(struct sim *s, bool is_compacted);
 /* Disk faults and an operator's steps, in random order. Nothing may follow it. */
 void scenario_any_order(struct sim *s);
 
+/* retries.c: in a settled cluster; advances the simulation. Nothing may follow it. */
+void scenario_retries(struct sim *s);
+
 /* recovery.c: to be called once the faults have stopped. */
 void scenario_lost_majority(struct sim *s);
 

@@ -335,6 +335,8 @@ static void run_seed(uint64_t seed, int64_t seconds, uint64_t *trace)
 		scenario_unclean_election(&s);
 	if (seed % 5 == 4 && !s.is_old && !s.shares_records && !s.store)
 		scenario_any_order(&s);
+	if (seed % 5 == 2 && !s.shares_records && !s.store)
+		scenario_retries(&s);
 	*trace = s.world.trace;
 	if (run_is_verbose())
 		printf("seed %" PRIu64 ": %u nodes of %u shards: %" PRIu64 " written, %" PRIu64

@@ -15,6 +15,7 @@
  *	scenarios.c	scripted sequences before and after the random workload
  *	damage.c	the scenario in which replicas are damaged and repaired
  *	recovery.c	the scenario in which the quorum loses its majority
+ *	retries.c	the scenario in which pipelining producers meet full disks
  *	tiering.c	the clients of sim_tiered; store.c: its object store
  *	promises.c	what producers without sequences may count on
  *	committed.c	what is committed: the same everywhere, for ever
