@@ -11,7 +11,7 @@
 
 bats_require_minimum_version 1.5.0
 # shellcheck source=tests/support/env.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../support/env.sh"
+. "${BASH_SOURCE[0]%/*}/../support/env.sh"
 export KAVKA_BIN # for the tests that are written in Python
 
 # For setup_file. Extra arguments are broker settings.
@@ -31,16 +31,14 @@ suite_stop()
 
 use_tools()
 {
-	local name
-
 	export KAVKA_BROKER=${KAVKA_BROKER:-kavka} TOOLS=kavka
 	case ${KAVKA_TOOLS:-} in
 	'')
 		KAVKA_TOOLS=$BATS_FILE_TMPDIR/tools
 		mkdir -p "$KAVKA_TOOLS"
-		"$KAVKA_BIN" help --links | while read -r name _; do
-			[[ $name == *.sh ]] || ln -sf "$KAVKA_BIN" "$KAVKA_TOOLS/$name"
-		done
+		# One process for all links: a loop of ln costs as much as several tests.
+		"$KAVKA_BIN" help --links | perl -ane 'BEGIN { chdir shift or die }
+			symlink $ENV{KAVKA_BIN}, $F[0] if $F[0] !~ /\.sh$/' "$KAVKA_TOOLS"
 		;;
 	apache | "$support_dir/apache-bin")
 		KAVKA_TOOLS=$support_dir/apache-bin
@@ -123,12 +121,14 @@ put()
 }
 
 # got TOPIC [kcat's options]: all records of the topic; one line each unless -f says otherwise.
+# kcat learns of the end from an empty fetch, which by default takes half a second.
 got()
 {
 	local topic=$1
 
 	shift
-	timeout 60 kcat -q -X log_level=3 -b "$BROKER" -C -t "$topic" -o beginning -e "$@"
+	timeout 60 kcat -q -X log_level=3 -b "$BROKER" -C -t "$topic" -o beginning -e \
+		-X fetch.wait.max.ms=10 "$@"
 }
 
 # lacks_line LINE COMMAND...: COMMAND succeeds and does not print LINE. `! COMMAND | grep` would

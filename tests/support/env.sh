@@ -5,8 +5,8 @@
 #   KAVKA_BUILD   the build directory whose binary is tested
 #   KAVKA_BIN     that binary
 
-support_dir=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-top_dir=$(cd "$support_dir/../.." && pwd)
+support_dir=$(cd "${BASH_SOURCE[0]%/*}" && pwd)
+top_dir=${support_dir%/tests/support}
 
 KAVKA_CACHE=${KAVKA_CACHE:-$HOME/.cache/kavka-tests}
 KAVKA_BUILD=${KAVKA_BUILD:-$top_dir/build/release}
