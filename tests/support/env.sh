@@ -36,6 +36,32 @@ wait_for()
 	done
 }
 
+# with_progress LOG COMMAND...: appends COMMAND's output to LOG. Meanwhile prints the elapsed time
+# and LOG's last line every $PROGRESS_S seconds, 15 by default.
+with_progress()
+{
+	local status=0 ticker
+
+	print_progress "$1" &
+	ticker=$!
+	"${@:2}" >>"$1" 2>&1 || status=$?
+	# On SIGTERM, a subshell that has only just started would run the script's EXIT trap.
+	{ kill -KILL "$ticker" && wait "$ticker"; } 2>/dev/null || true
+	return "$status"
+}
+
+# A background job ignores Ctrl-C, so it watches its script.
+print_progress()
+{
+	local begun=$SECONDS printed=$SECONDS
+
+	while sleep 1 >/dev/null 2>&1 && kill -0 $$ 2>/dev/null; do
+		[ $((SECONDS - printed)) -ge "${PROGRESS_S:-15}" ] || continue
+		printed=$SECONDS
+		printf '%6d s  %.69s\n' $((printed - begun)) "$(tail -n 1 "$1" | tr -d '\0\r')"
+	done
+}
+
 # side_by_side COMMAND WORD...: runs COMMAND WORD for each, as many at once as there are processors.
 side_by_side()
 {

@@ -36,6 +36,8 @@ plan_prepare()
 	local python
 
 	plan_length=$1
+	# shellcheck disable=SC2034  # the lanes report often enough
+	PROGRESS_S=600
 	step "packages" 900 tests/support/install-packages build run test ci peers || return
 	# A version manager's shim takes longer to start than most of the scripts take to run.
 	python=$(python3 -c 'import sys; print(sys.executable)')

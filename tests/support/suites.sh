@@ -8,7 +8,8 @@
 #   suites_end                       waits for the lanes and prints the time of each suite, then the
 #                                    total on the last line; fails if anything failed
 #
-# A suite's output goes to build/logs/NAME.log. When it fails, the lines that matter are shown.
+# A suite's output goes to build/logs/NAME.log. When it fails, the lines that matter are shown,
+# and the commands that repeat the failed tests.
 # A suite that crashes, runs no test at all, or prints nothing for SECONDS counts as failed. The
 # limit is on silence, not duration, so that a slow machine passes too. A suite that cannot run
 # here says so as in TAP: `1..0 # SKIP reason`.
@@ -75,6 +76,62 @@ show_failure()
 	fi | sed 's/^/    /'
 }
 
+# quoted WORD...: as a command line.
+quoted()
+{
+	local word words=()
+
+	for word; do
+		[[ $word =~ ^[[:alnum:]_./:,=+-]+$ ]] || word=${word@Q}
+		words+=("$word")
+	done
+	echo "${words[*]}"
+}
+
+# bats_failures LOG: the file of each failed test, and a filter for its title. A failure outside
+# the tests has no filter.
+bats_failures()
+{
+	awk '/^not ok / {
+		sub(/^not ok [0-9]+ /, ""); sub(/ # timeout after .*/, "")
+		gsub(/[][\\.*+?(){}|^$]/, "\\\\&")
+		filter = /^(setup|teardown)_file failed$/ ? "" : "^" $0 "$"; pending = 1
+	}
+	pending && sub(/^#.*in test file /, "") {
+		sub(/, line .*/, ""); print $0 "\t" filter; pending = 0
+	}' "$1"
+}
+
+# repeat_commands LOG COMMAND...: a command for each failed test, if COMMAND runs bats or ctest.
+repeat_commands()
+{
+	local word words=() file filter name
+
+	for word in "${@:2}"; do
+		words+=("$word")
+		if [ "$word" = bats ]; then
+			bats_failures "$1" | while IFS=$'\t' read -r file filter; do
+				quoted "${words[@]}" "$file" ${filter:+-f "$filter"}
+			done
+		elif [ "$word" = ctest ]; then
+			sed -nE 's/^\s+[0-9]+ - (\S+) \(.*/\1/p' "$1" | while read -r name; do
+				quoted "${@:2}" -R "^$name\$"
+			done
+		fi
+	done
+}
+
+# show_repeat LOG COMMAND...: those commands, or else the whole COMMAND.
+show_repeat()
+{
+	local line variables="KAVKA_BUILD=${KAVKA_BUILD@Q}"
+
+	[ "$KAVKA_BIN" = "$KAVKA_BUILD/kavka" ] || variables+=" KAVKA_BIN=${KAVKA_BIN@Q}"
+	{ repeat_commands "$@" | grep -m 10 . || quoted "${@:2}"; } | while read -r line; do
+		printf '    to repeat: %s %s\n' "$variables" "$line"
+	done
+}
+
 # watch_silence PID SECONDS LOG: makes `timeout` expire once LOG has not changed for SECONDS.
 watch_silence()
 {
@@ -92,7 +149,7 @@ run_watched()
 	local pid=$BASHPID
 
 	watch_silence "$pid" "$1" "$2" &>/dev/null &
-	exec timeout --kill-after=10 0 "${@:3}" >"$2" 2>&1 </dev/null
+	exec timeout --kill-after=10 0 "${@:3}" </dev/null
 )
 
 # run_logged NAME SECONDS COMMAND...: sets the caller's log, wall_s and cpu_s.
@@ -102,9 +159,10 @@ run_logged()
 
 	log=$suites_logs/${name// /-}.log
 	shift 2
+	: >"$log"
 	printf '==> %s ...\n' "$name"
 	# In a subshell, or the CPU time would include that of a lane that ends meanwhile.
-	(time run_watched "$limit_s" "$log" "$@") 2>"$log.time"
+	(time with_progress "$log" run_watched "$limit_s" "$log" "$@") 2>"$log.time"
 	rc=$?
 	read -r wall_s user_s system_s < <(tail -n 1 "$log.time")
 	rm "$log.time"
@@ -113,12 +171,12 @@ run_logged()
 	return "$rc"
 }
 
-# report NAME PASSED FAILED SUMMARY: in one write, so that the output of lanes does not interleave.
+# report NAME PASSED FAILED SUMMARY [COMMAND...]: in one write, so that lanes do not interleave.
 report()
 {
 	local details=
 
-	[ "$3" -eq 0 ] || details=$(show_failure "$log")$'\n'
+	[ "$3" -eq 0 ] || details=$(show_failure "$log"; show_repeat "$log" "${@:5}")$'\n'
 	printf '%s==> %s: %s (%d s, %s)\n' "$details" "$1" "$4" "$wall_s" "${log#"$top_dir/"}"
 	printf '%d %d %d %d %s\n' "$2" "$3" "$wall_s" "$cpu_s" "$1" >>"$suites_results"
 }
@@ -160,7 +218,7 @@ suite()
 		failed=1
 		printf 'suite %s: it ran no test\n' "$1" >>"$log"
 	fi
-	report "$1" "$passed" "$failed" "$passed passed, $failed failed"
+	report "$1" "$passed" "$failed" "$passed passed, $failed failed" "${@:3}"
 	if [ -n "$suites_passed" ] && [ "$failed" -eq 0 ]; then
 		row_of "$1" "$suites_results" >>"$suites_passed"
 	fi
@@ -171,7 +229,7 @@ step()
 	local log wall_s cpu_s
 
 	if ! run_logged "$@"; then
-		report "$1" 0 1 FAILED
+		report "$1" 0 1 FAILED "${@:3}"
 		return 1
 	fi
 	report "$1" 0 0 "done"
