@@ -173,12 +173,13 @@ void follower_step(struct console *c);
 /* Replaces the filter and the format, unless it fails. Borrows the strings of `args`. */
 MUST_USE int display_configure(struct console *c, const struct console_args *args, struct err *err);
 void display_free(struct display *d); /* NULL is fine */
-/* As selector_run(), but a record that the filter fails on has no results. */
+/* As selector_run(), but a record that the filter fails on has no results. The only error is an
+ * outage of the registry while in a group, which has been reported. */
 int display_select(struct console *c, const struct record_view *v,
 		   const struct record_view **results);
-/* Prints the record, or returns false if it is not selected. With `may_omit`, a full window only
- * counts it. */
-bool display_record(struct console *c, const struct record_view *v, bool may_omit);
+/* Prints the record if it is selected. With `may_omit`, a full window only counts it. Returns what
+ * display_select() does. */
+int display_record(struct console *c, const struct record_view *v, bool may_omit);
 bool display_page_is_full(const struct display *d);
 /* Reports the omitted records, and starts a new window. */
 void display_restart(struct console *c);

@@ -170,10 +170,16 @@ static void display_warn(struct console *c, const struct record_view *v, const s
 int display_select(struct console *c, const struct record_view *v,
 		   const struct record_view **results)
 {
-	const struct serde *serde = c->display->decoding.formatter.serde;
+	struct serde *serde = c->display->decoding.formatter.serde;
 	struct err err = {0};
-	int count = selector_run(c->display->decoding.selector, v, results, &err);
+	int count;
 
+	serde_set_outage_policy(serde, c->follower.group ? OUTAGE_FAILS_FILTERS : OUTAGE_TOLERATED);
+	count = selector_run(c->display->decoding.selector, v, results, &err);
+	if (serde_is_outage(count)) {
+		console_report(c, &err);
+		return count;
+	}
 	c->has_schema[SERDE_KEY] |= serde_has_schema_id(serde, SERDE_KEY, v->record);
 	c->has_schema[SERDE_VALUE] |= serde_has_schema_id(serde, SERDE_VALUE, v->record);
 	if (count == E_INTERRUPTED) {
@@ -230,21 +236,19 @@ static void display_print(struct console *c, const struct record_view *v)
 	print_flush();
 }
 
-bool display_record(struct console *c, const struct record_view *v, bool may_omit)
+int display_record(struct console *c, const struct record_view *v, bool may_omit)
 {
 	struct display *d = c->display;
 	const struct record_view *results;
 	int count = display_select(c, v, &results);
 
-	if (count == 0)
-		return false;
-	if (may_omit && d->row_count >= WINDOW_ROWS_MAX) {
+	if (count > 0 && may_omit && d->row_count >= WINDOW_ROWS_MAX) {
 		d->omitted_count++;
-		return true;
+		return count;
 	}
 	for (int i = 0; i < count; i++)
 		display_print(c, &results[i]);
-	return true;
+	return count;
 }
 
 bool display_page_is_full(const struct display *d)

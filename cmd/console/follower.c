@@ -290,13 +290,20 @@ static void follower_show(struct console *c, const struct consumer_batch *batch)
 				    f->group ? "" : ", or type \\tail for the newest records");
 			f->is_paused = true;
 		}
+
+		int selected = f->is_paused ? 0 : display_record(c, &view, !f->is_paging);
+
+		if (selected < 0) {
+			console_say(c, TONE_DIM, "Press Enter to retry.");
+			f->is_paused = true;
+		}
 		if (f->is_paused) {
 			(void)!consumer_pause(f->consumer, view.topic, view.partition, true);
 			consumer_rewind(f->consumer, view.topic, view.partition,
 					view.record->offset);
 			return;
 		}
-		follower_count(c, &view, display_record(c, &view, !f->is_paging));
+		follower_count(c, &view, selected > 0);
 	}
 }
 

@@ -208,6 +208,8 @@ static int consumer_init_decoding(struct consuming *k, struct err *err)
 	f->ends_lines = args->policy->ends_lines;
 	f->decodes_null = args->policy->decodes_null && !args->confluent_format;
 	f->print_topic = args->topic_count != 1;
+	if (args->is_share ? !args->is_released : k->plan.commits)
+		serde_set_outage_policy(f->serde, OUTAGE_FAILS_FILTERS);
 	return 0;
 }
 

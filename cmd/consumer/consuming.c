@@ -114,8 +114,8 @@ static int consuming_bad(struct consuming *k, const struct record_view *v, struc
 {
 	const struct err why = *err;
 	/* Skipped is what a record is, not that its schema cannot be asked for. */
-	bool is_record = why.code != E_UNREACHABLE && why.code != E_TIMEOUT && why.code != E_AUTH &&
-			 why.code != E_INTERRUPTED && why.code != E_CLOSED;
+	bool is_record =
+		!serde_is_outage(why.code) && why.code != E_INTERRUPTED && why.code != E_CLOSED;
 
 	if (!k->args->skip_on_error || !is_record) {
 		k->has_record_failed = true;

@@ -531,6 +531,15 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct b
 		if (c->is_stopping)
 			return 1;
 	}
+	/* Without a transaction, each retry would repeat the records before this one. */
+	if (serde_is_outage(count) && !c->options.is_one_cluster && c->dirty_count > 0) {
+		const struct err outage = *err;
+
+		rc = copying_commit(c, err);
+		if (rc < 0)
+			return rc;
+		*err = outage;
+	}
 	if (count > 1 && !c->options.pipe && part->topic->target->is_compacted)
 		count = err_set(err, E_INVALID,
 				"--jq gives %d records with one key, and %.*s is compacted, so it "

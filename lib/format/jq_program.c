@@ -222,7 +222,7 @@ void jq_program_free(struct jq_program *p)
 /* ---- The input ---------------------------------------------------------------------------- */
 
 /* Without a format, a value is parsed if it is JSON, and a key is always a string. `fields` is as
- * for serde_decode_fields(). */
+ * for serde_decode_for_filter(). */
 static int jq_program_decode(struct jq_program *p, const struct record_view *view,
 			     enum serde_part part, const struct str *fields, struct serde_text *out,
 			     struct err *err)
@@ -235,7 +235,8 @@ static int jq_program_decode(struct jq_program *p, const struct record_view *vie
 
 	*out = (struct serde_text){.is_json = part == SERDE_VALUE};
 	if (serde_has(p->options.serde, part))
-		rc = serde_decode_fields(p->options.serde, part, view->topic, r, fields, out, err);
+		rc = serde_decode_for_filter(p->options.serde, part, view->topic, r, fields, out,
+					     err);
 	else if (bytes.data)
 		rc = field_text(as, bytes, &p->arena, &out->text, &exception, err);
 	if (out->is_stored)

@@ -74,7 +74,7 @@ struct str key_match_stored(const struct key_match *m)
 static int key_match_decoded(struct key_match *m, const struct record_view *v, struct err *err)
 {
 	struct serde_text key;
-	int rc = serde_decode(m->serde, SERDE_KEY, v->topic, v->record, &key, err);
+	int rc = serde_decode_for_filter(m->serde, SERDE_KEY, v->topic, v->record, NULL, &key, err);
 
 	if (rc < 0)
 		return rc;

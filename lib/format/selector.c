@@ -140,7 +140,8 @@ static int selector_grep(struct selector *s, struct grep *pattern, enum serde_pa
 		return 1;
 	if (s->greps_decoded && serde_has(s->serde, part)) {
 		struct serde_text decoded;
-		int rc = serde_decode(s->serde, part, view->topic, r, &decoded, err);
+		int rc = serde_decode_for_filter(s->serde, part, view->topic, r, NULL, &decoded,
+						 err);
 
 		if (rc < 0)
 			return rc;

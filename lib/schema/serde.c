@@ -82,6 +82,7 @@ struct serde {
 	enum schema_use schema_use;
 	enum protobuf_style mapping; /* the variant of PROTOBUF_MAPPING that is shown */
 	enum avro_decimals decimals;
+	enum outage_policy outage_policy;
 	bool is_plain, is_readable, raw_on_error, validates, is_confluent;
 	struct schemas *schemas; /* NULL: no format needs them, or auto has no registry */
 };
@@ -1047,8 +1048,9 @@ static int protobuf_decode(struct serde *s, struct part *p, const struct schema 
 	enum protobuf_style style = p->style == PROTOBUF_MAPPING ? part_mapping(s, p) : p->style;
 	int rc = schemas_protobuf(s->schemas, schema, &protobuf, err);
 
-	if (rc == 0)
-		rc = protobuf_indexes_read(place, &indexes, err);
+	if (rc < 0)
+		return rc;
+	rc = protobuf_indexes_read(place, &indexes, err);
 	if (rc < 0)
 		return rc;
 	if (p->style == PROTOBUF_DETAILS)
@@ -1143,15 +1145,9 @@ static int part_decode(struct serde *s, struct part *p, struct str topic,
 	return rc;
 }
 
-int serde_decode(struct serde *s, enum serde_part part, struct str topic,
-		 const struct record *record, struct serde_text *out, struct err *err)
-{
-	return serde_decode_fields(s, part, topic, record, NULL, out, err);
-}
-
-int serde_decode_fields(struct serde *s, enum serde_part part, struct str topic,
-			const struct record *record, const struct str *fields,
-			struct serde_text *out, struct err *err)
+static int serde_decode_part(struct serde *s, enum serde_part part, struct str topic,
+			     const struct record *record, const struct str *fields,
+			     bool tolerates_outage, struct serde_text *out, struct err *err)
 {
 	struct part *p = &s->parts[part];
 	struct slice bytes = part == SERDE_KEY ? record->key : record->value;
@@ -1175,7 +1171,7 @@ int serde_decode_fields(struct serde *s, enum serde_part part, struct str topic,
 	rc = part_decode(s, p, topic, record, bytes, out, &p->error);
 	if (rc == 0)
 		return 0;
-	if (rc == E_INTERRUPTED)
+	if (rc == E_INTERRUPTED || (serde_is_outage(rc) && !tolerates_outage))
 		return err_set(err, rc, "%s: %s", p->word, err_message(&p->error));
 	*out = stored;
 	out->error = err_message(&p->error);
@@ -1184,4 +1180,27 @@ int serde_decode_fields(struct serde *s, enum serde_part part, struct str topic,
 			 out->error);
 	p->has_reported_error = true;
 	return 0;
+}
+
+void serde_set_outage_policy(struct serde *s, enum outage_policy policy)
+{
+	if (s)
+		s->outage_policy = policy;
+}
+
+int serde_decode(struct serde *s, enum serde_part part, struct str topic,
+		 const struct record *record, struct serde_text *out, struct err *err)
+{
+	bool tolerates_outage = s->outage_policy != OUTAGE_FAILS_ALL;
+
+	return serde_decode_part(s, part, topic, record, NULL, tolerates_outage, out, err);
+}
+
+int serde_decode_for_filter(struct serde *s, enum serde_part part, struct str topic,
+			    const struct record *record, const struct str *fields,
+			    struct serde_text *out, struct err *err)
+{
+	bool tolerates_outage = s->outage_policy == OUTAGE_TOLERATED;
+
+	return serde_decode_part(s, part, topic, record, fields, tolerates_outage, out, err);
 }

@@ -112,7 +112,7 @@ struct serde_text {
 	int32_t schema_id; /* -1: none, or not known */
 	bool is_stored;    /* it was not decoded: the text is the record's bytes */
 	const char *error; /* is_stored: why; NULL if the bytes do not refer to a schema */
-	bool is_partial;   /* serde_decode_fields() may have omitted members */
+	bool is_partial;   /* serde_decode_for_filter() may have omitted members */
 	/* Of a registry's schema (schemas_fingerprint()); else null. */
 	struct str fingerprint;
 	/* Of an Avro or Protobuf schema, which lives as long as the serde; else NULL. */
@@ -183,15 +183,32 @@ MUST_USE int serde_root(struct serde *s, enum serde_part part, struct str topic,
  * part? Readers prefer such a header, and then take the id for payload. */
 bool serde_header_conflicts(const struct serde *s, enum serde_part part, struct str key);
 
+/* Whether an error of decoding concerns access to the registry, and says nothing of the record. */
+static inline bool serde_is_outage(int rc)
+{
+	return rc == E_UNREACHABLE || rc == E_TIMEOUT || rc == E_AUTH;
+}
+
+/* Where an outage is an error despite the format auto or `raw_on_error`. A job that commits its
+ * position must not decide on the stored bytes, because it never sees the record again. */
+enum outage_policy {
+	OUTAGE_TOLERATED,
+	OUTAGE_FAILS_FILTERS, /* in serde_decode_for_filter() */
+	OUTAGE_FAILS_ALL,
+};
+
+void serde_set_outage_policy(struct serde *s, enum outage_policy policy); /* NULL is fine */
+
 /* Decodes a record's key or value to text. Errors as serde_encode(); the caller prefixes the
  * message with "TOPIC-PARTITION@OFFSET". With the format auto or `raw_on_error`, only
- * E_INTERRUPTED; a warning is logged for the first key and the first value that fail. */
+ * E_INTERRUPTED and those of the outage policy; a warning is logged for the first key and the first
+ * value that are returned as stored. */
 MUST_USE int serde_decode(struct serde *s, enum serde_part part, struct str topic,
 			  const struct record *record, struct serde_text *out, struct err *err);
-/* The same for a caller that reads only these members of an object: Avro omits the others, but
+/* The same for a filter that reads only these members of an object: Avro omits the others, but
  * still validates them. `fields` ends with a null string; NULL: all. */
-MUST_USE int serde_decode_fields(struct serde *s, enum serde_part part, struct str topic,
-				 const struct record *record, const struct str *fields,
-				 struct serde_text *out, struct err *err);
+MUST_USE int serde_decode_for_filter(struct serde *s, enum serde_part part, struct str topic,
+				     const struct record *record, const struct str *fields,
+				     struct serde_text *out, struct err *err);
 
 #endif

@@ -1,0 +1,88 @@
+#!/usr/bin/env bats
+# No command commits past a record that its filter could not decode for lack of the registry.
+
+# shellcheck disable=SC2154  # support_dir is set by env.sh
+load common
+
+setup_file()
+{
+	suite_start group.share.{min.,}heartbeat.interval.ms=100 group.share.assignment.interval.ms=0
+	KAVKA_REGISTRY_URL=$("$support_dir/schema-registry" start "$BATS_FILE_TMPDIR/registry" \
+		"$BROKER" --topic "schemas-$$")
+	DOWN=--registry=http://127.0.0.1:$("$support_dir/free-ports" 1)
+	export KAVKA_REGISTRY_URL DOWN
+}
+
+teardown_file()
+{
+	"$support_dir/schema-registry" stop "$BATS_FILE_TMPDIR/registry"
+	suite_stop
+}
+
+# The key and value 7: as text at offset 0, and as Avro at offset 1.
+setup()
+{
+	improvement
+	fresh_name
+	k topics create "$T" -p 1 --wait
+	k producer "$T" -K: <<<7:7
+	k producer "$T" -K: --{key,value}-format=avro --{key,value}-schema='"long"' <<<7:7
+}
+
+k() { timeout 60 "$KAVKA_BIN" "$1" -b "$BROKER" --quiet "${@:2}"; }
+
+decoded() { k "$@" --{key,value}-format=auto --readable; }
+
+consume() { decoded consumer "$@" --from-beginning --exit --isolation-level read_committed; }
+
+@test "registry outage: copy leaves the record to its next run" {
+	local option target
+
+	for option in --grep=7 '--pipe=sed -n /7/p'; do
+		target=$T${option%=*}
+		run ! --separate-stderr decoded copy "$T" "$target" "$option" "$DOWN"
+		err_has "offset 1: value: schema"
+		decoded copy "$T" "$target" "$option"
+		[ "$(consume "$target" | xargs)" = "7 7" ]
+	done
+}
+
+@test "registry outage: the retries of a copy without transactions repeat nothing" {
+	run -7 decoded copy "$T" "$T-to" --to "$BROKER" --grep 7 "$DOWN"
+	decoded copy "$T" "$T-to" --to "$BROKER" --grep 7
+	[ "$(consume "$T-to" | xargs)" = "7 7" ]
+}
+
+@test "registry outage: a group resumes at the record, with each kind of filter" {
+	local filter
+
+	for filter in --grep=7 --grep-key=7 --key=7 --jq=.==7; do
+		set -- "$T" --group "$T${filter%%=*}" "$filter" --skip-message-on-error -f '%o\n'
+		run ! --separate-stderr consume "$@" "$DOWN"
+		out 0
+		[ "$(consume "$@")" = 1 ]
+	done
+}
+
+@test "registry outage: a share group delivers the record again" {
+	needs_api ShareFetch
+	k configs alter --group "$T" --add-config share.auto.offset.reset=earliest
+	set -- share-consumer "$T" --group "$T" --grep 7 --reject-message-on-error -f '%o\n'
+	run ! --separate-stderr decoded "$@" --max-messages 2 "$DOWN"
+	out 0
+	[ "$(decoded "$@" --max-messages 1)" = 1 ]
+}
+
+@test "registry outage: printing, and a search that commits nothing, use the stored bytes" {
+	run -0 --separate-stderr consume "$T" --group "$T" --json "$DOWN"
+	out_has valueError
+	run -0 --separate-stderr consume "$T" --grep 7 "$DOWN"
+	out 7
+	err_has "shown as it is stored"
+}
+
+@test "registry outage: a schema id that the registry does not know stops no copy" {
+	k producer "$T" --value-format hex <<<007fffffffff
+	decoded copy "$T" "$T-to" --grep 7
+	[ "$(consume "$T-to" | xargs)" = "7 7" ]
+}
