@@ -164,7 +164,7 @@ static void job_pass_warning(void *ctx, const char *text)
 	struct job *job = ctx;
 
 	progress_hide(&job->progress);
-	print_error("%s: warning: %s\n", job->run->name, text);
+	output_warn(job->run, "%s", text);
 }
 
 static void job_progress(void *ctx, const struct transfer_totals *totals)
@@ -190,6 +190,7 @@ struct transfer_options job_transfer_options(struct job *job)
 		.commit_ms = job->args->commit_ms,
 		.note = job_note,
 		.warn = job_pass_warning,
+		.lost = job_pass_warning,
 		.progress = job_progress,
 		.failed = job_failed,
 		.ctx = job,

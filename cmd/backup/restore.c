@@ -170,7 +170,7 @@ static void restore_drop_refused(struct restore *r)
 	struct err err = {0};
 	size_t count = 0, failed_count = 0;
 
-	options.note = options.warn = NULL;
+	options.note = options.warn = options.lost = NULL;
 
 	struct transfer *trial = transfer_new(&options);
 

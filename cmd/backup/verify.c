@@ -95,7 +95,7 @@ void verify_note_gaps(struct job *job, const struct store *store, const struct r
 		struct backup_totals totals = manifest_count_topic(row->topic);
 
 		if (totals.missed_count > 0)
-			output_note(
+			output_warn(
 				job->run,
 				"%s lacks %s that the cluster deleted before they were backed up",
 				row->topic->name.data,

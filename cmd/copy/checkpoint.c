@@ -531,6 +531,7 @@ int checkpoint_recall(struct copying *c, struct err *err)
 	/* Dead letters have no layout, and no one target to check. */
 	if (c->plan_count == 0 || c->options.to_origin)
 		return 0;
+	c->had_offsets = false;
 	arena_init(&arena);
 	rc = group_offsets(c, c->group, &arena, &at, &count, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
@@ -539,6 +540,7 @@ int checkpoint_recall(struct copying *c, struct err *err)
 
 		if (!part)
 			continue;
+		c->had_offsets |= at[i].offset >= 0;
 		layout = MAX(stamp_layout(part->topic, at[i].metadata),
 			     translated_layout(c, part->topic, &at[i]));
 		if (layout > (int)part->topic->layout)
@@ -592,14 +594,14 @@ static int64_t part_resume_offset(struct copying *c, struct copy_part *part,
 	if (part->must_seek || at->offset < 0)
 		return MAX(part->start_offset, part->reset_offset);
 	if (part->is_truncated && at->offset <= part->listed.high_watermark) {
-		copying_note(c,
+		copying_warn(c,
 			     "%.*s-%d was rolled back, and has other records before offset %" PRId64
 			     ": starting over, which may repeat records in %.*s",
 			     STR(t->name), part->index, at->offset, STR(t->target->name));
 		return part->listed.log_start_offset;
 	}
 	if (part->is_truncated) {
-		copying_note(c,
+		copying_warn(c,
 			     "%.*s-%d ends at offset %" PRId64
 			     ", before the committed offset %" PRId64
 			     ": starting over, which may repeat records in %.*s",
@@ -628,7 +630,12 @@ static int64_t part_resume_offset(struct copying *c, struct copy_part *part,
 		t->is_adoption_noted = true;
 		return at->offset;
 	}
-	if (!t->is_restart_noted)
+	if (!t->is_restart_noted && t->target->had_records)
+		copying_warn(c,
+			     "the committed offsets of %.*s are not for this %.*s: starting over, "
+			     "which may repeat records there",
+			     STR(t->name), STR(t->target->name));
+	else if (!t->is_restart_noted)
 		copying_note(c,
 			     "the committed offsets of %.*s are not for this %.*s: starting over",
 			     STR(t->name), STR(t->target->name));
@@ -643,17 +650,23 @@ static int64_t part_begin_offset(struct copying *c, struct copy_part *part,
 	struct copy_topic *t = part->topic;
 	int64_t offset = part_resume_offset(c, part, at);
 	bool is_new = at->offset < 0 && part->index == 0 && !c->options.to_origin;
+	/* The records of a shared target are explained by the offsets of its other sources. */
+	bool may_repeat = t->target->had_records && !part->must_seek &&
+			  !(t->target->is_shared && c->had_offsets);
 
 	if (is_new && t->target->is_shared && !t->is_model)
 		copying_note(c,
 			     "%.*s is a new source of %.*s, whose configs are not changed: check "
 			     "that its retention is long enough",
 			     STR(t->name), STR(t->target->name));
-	else if (is_new && t->target->had_records && !part->must_seek)
-		copying_note(c,
+	if (is_new && may_repeat && !t->target->is_restart_noted) {
+		t->target->is_restart_noted = true;
+		copying_warn(c,
 			     "%.*s has no committed offsets, but %.*s has had records: if an "
-			     "earlier copy wrote them, they are repeated",
+			     "earlier copy wrote them, they are repeated (offsets expire after "
+			     "offsets.retention.minutes without a run; --offset sets the start)",
 			     STR(t->name), STR(t->target->name));
+	}
 	checkpoint_note_gap(c, part, offset, part->listed.log_start_offset);
 	return MAX(offset, part->listed.log_start_offset);
 }
@@ -711,7 +724,7 @@ static void part_give_up_seek(struct copying *c, struct copy_part *part)
 {
 	part->must_seek = false;
 	if (!part->topic->is_seek_noted)
-		copying_note(c,
+		copying_warn(c,
 			     "--offset does not apply to the partitions of %.*s that another run "
 			     "has, such as %d",
 			     STR(part->topic->name), part->index);

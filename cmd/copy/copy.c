@@ -92,7 +92,8 @@ static const struct opt copy_opts[] = {
 	 .words = "text json table",
 	 .help = "The format of the final summary: the total as text, or per-topic counts as JSON "
 		 "or a table."},
-	{"quiet", OPT_FLAG, AT(output.quiet), .brief = 'q', .help = "Print errors only."},
+	{"quiet", OPT_FLAG, AT(output.quiet), .brief = 'q',
+	 .help = "Print data, warnings and errors only."},
 	OPT_END,
 };
 
@@ -191,6 +192,14 @@ static void copy_warn(void *ctx, const char *text)
 	struct copy *c = ctx;
 
 	progress_hide(&c->progress);
+	output_warn(c->run, "%s", text);
+}
+
+static void copy_error(void *ctx, const char *text)
+{
+	struct copy *c = ctx;
+
+	progress_hide(&c->progress);
 	print_error("%s: %s\n", c->run->name, text);
 }
 
@@ -235,6 +244,7 @@ static int copy_options(struct copy *c, struct err *err)
 		.is_pipe_json = args->json,
 		.note = copy_note,
 		.warn = copy_warn,
+		.error = copy_error,
 		.progress = copy_progress,
 		.ctx = c,
 	};

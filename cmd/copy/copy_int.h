@@ -52,6 +52,7 @@ struct copy_target {
 	bool is_compacted;       /* as far as it is known */
 	struct retention_check expiry;
 	bool is_wanted; /* origin.c has the client keep its metadata */
+	bool is_restart_noted;
 };
 
 /* With options.to_origin: the records that one source topic has sent to one target. */
@@ -113,6 +114,7 @@ struct copy_topic {
 	bool is_restart_noted, is_adoption_noted, is_gap_noted, is_growth_noted, is_seek_noted;
 	int64_t copied_count;
 	struct copy_route *routes;
+	const char *conflict; /* with the configs of its target, until it is reported; else NULL */
 
 	/* see outcome.c */
 	enum copy_outcome outcome; /* apart from `failure` */
@@ -140,6 +142,7 @@ struct copying {
 	struct str group;
 	struct str yielded_group; /* the default one, if another target cluster has it; else null */
 	bool owns_group;          /* no copy into another cluster uses it */
+	bool had_offsets;         /* the group, for any topic of this session's plan */
 	bool is_same_cluster;     /* by the cluster ids */
 	struct map topics, targets;
 	struct copy_topic **known; /* all of `topics`, in the order of their discovery */
@@ -150,6 +153,7 @@ struct copying {
 	struct relay relay;
 	bool is_until_future; /* options.until is a time that had not come when it was planned */
 	bool is_stopping;
+	bool is_repetition_noted;
 	bool must_fence; /* an earlier session may have left a transaction open */
 	int64_t copied_count;
 	int64_t written_count; /* committed `printed_count` */
@@ -204,6 +208,7 @@ struct copying {
 
 /* copying.c */
 void copying_note(const struct copying *c, const char *fmt, ...) PRINTF_LIKE(2, 3);
+void copying_warn(const struct copying *c, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Ends the session from a callback: the wait under way returns E_INTERRUPTED. */
 void copying_fail(struct copying *c, int code, const char *fmt, ...) PRINTF_LIKE(3, 4);
 /* Before anything is sent: opens a transaction if there is to be one. */
@@ -232,9 +237,11 @@ struct copy_part *plan_part(const struct copying *c, struct str topic, int32_t i
 /* targets.c: creates the target of each of these topics; no two have the same. */
 MUST_USE int targets_create_missing(struct copying *c, struct copy_topic *const *topics,
 				    size_t count, struct err *err);
-/* Once for each source and its target: reports the target's configs that would remove or alter
+/* Once for each source and its target: finds the target's configs that would remove or alter
  * records, and sets its `expiry` and `is_compacted`. */
 MUST_USE int targets_compare_configs(struct copying *c, struct err *err);
+/* After checkpoint_recall(): reports those configs. */
+void targets_report_conflicts(struct copying *c);
 /* Reports if the target's retention has already passed for a record of this timestamp. */
 void targets_note_expiry(const struct copying *c, struct copy_target *target, int64_t timestamp);
 /* Gives each topic's target as many partitions as the topic has, or sets its `cannot_grow`. */

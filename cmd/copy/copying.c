@@ -262,6 +262,17 @@ void copying_note(const struct copying *c, const char *fmt, ...)
 	c->options.note(c->options.ctx, text);
 }
 
+void copying_warn(const struct copying *c, const char *fmt, ...)
+{
+	char text[2 * ERR_TEXT_MAX];
+	va_list args;
+
+	va_start(args, fmt);
+	vsnprintf(text, sizeof(text), fmt, args);
+	va_end(args);
+	c->options.warn(c->options.ctx, text);
+}
+
 void copying_fail(struct copying *c, int code, const char *fmt, ...)
 {
 	va_list args;
@@ -901,6 +912,13 @@ static void session_abort(struct copying *c)
 		if (!producer_is_in_doubt(c->producer))
 			outcome = rc == E_EXISTS ? COMMIT_DONE : COMMIT_FAILED;
 	}
+	if (!c->options.is_one_cluster && c->printed_count > 0 && !c->is_repetition_noted) {
+		c->is_repetition_noted = true;
+		copying_warn(c,
+			     "resuming may repeat up to %" PRId64 " record%s in the target, whose "
+			     "offsets could not be committed",
+			     c->printed_count, c->printed_count == 1 ? "" : "s");
+	}
 	c->in_transaction = false;
 	checkpoint_finish(c, outcome);
 }
@@ -944,8 +962,10 @@ static int session_run(struct copying *c, struct err *err)
 		rc = checkpoint_choose_group(c, err);
 	if (rc == 0)
 		rc = checkpoint_recall(c, err);
-	if (rc == 0)
+	if (rc == 0) {
+		targets_report_conflicts(c);
 		rc = plan_grow_targets(c, err);
+	}
 	if (rc == 0 && c->options.is_dry) {
 		rc = session_preview(c, err);
 	} else if (rc == 0) {

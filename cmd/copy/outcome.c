@@ -24,7 +24,7 @@ void outcome_warn(struct copying *c, struct copy_topic *t, enum copy_outcome out
 	va_start(args, fmt);
 	vsnprintf(text, sizeof(text), fmt, args);
 	va_end(args);
-	c->options.warn(c->options.ctx, text);
+	c->options.error(c->options.ctx, text);
 	if (outcome <= t->outcome)
 		return;
 	t->outcome = outcome;
@@ -178,7 +178,7 @@ void outcome_report(struct copying *c)
 		if (!t->failure.code || t->is_failure_reported)
 			continue;
 		t->is_failure_reported = true;
-		c->options.warn(c->options.ctx, err_message(&t->failure));
+		c->options.error(c->options.ctx, err_message(&t->failure));
 	}
 }
 

@@ -229,8 +229,8 @@ static void plan_find_missing(struct copying *c, const struct planned_topic *top
 		filter_free(filter);
 		if (!is_missing)
 			continue;
-		c->options.warn(c->options.ctx,
-				arena_printf(&c->arena, "no topic matches '%s'", name));
+		c->options.error(c->options.ctx,
+				 arena_printf(&c->arena, "no topic matches '%s'", name));
 		/* A run that follows waits for it. */
 		if (!c->options.follows)
 			c->missing[c->missing_count++] = str_of(name);
@@ -412,7 +412,7 @@ int plan_grow_targets(struct copying *c, struct err *err)
 		    t->is_growth_noted)
 			continue;
 		t->is_growth_noted = true;
-		copying_note(
+		copying_warn(
 			c,
 			"%.*s has grown to %d partitions: the records of those that %.*s lacks "
 			"are partitioned by key; kavka topics alter %.*s -p %d adds them",

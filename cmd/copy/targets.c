@@ -183,7 +183,7 @@ static void target_compare(struct copying *c, struct copy_topic *t,
 	if (!configs->error)
 		target->is_compacted = topic_configs_has_policy(configs, "compact");
 	if (conflict.kind != CONFLICT_NONE)
-		copying_note(c, "%.*s: %s", STR(t->name), conflict.text);
+		t->conflict = arena_strdup(&c->arena, conflict.text);
 }
 
 /* Takes a request's worth of topics from c->plan[*next] on. */
@@ -229,12 +229,28 @@ int targets_compare_configs(struct copying *c, struct err *err)
 	return rc;
 }
 
+void targets_report_conflicts(struct copying *c)
+{
+	for (size_t i = 0; i < c->plan_count; i++) {
+		struct copy_topic *t = c->plan[i];
+
+		if (!t->conflict)
+			continue;
+		/* A config that stays after the first run's warning is taken as intended. */
+		if (c->had_offsets)
+			copying_note(c, "%.*s: %s", STR(t->name), t->conflict);
+		else
+			copying_warn(c, "%.*s: %s", STR(t->name), t->conflict);
+		t->conflict = NULL;
+	}
+}
+
 void targets_note_expiry(const struct copying *c, struct copy_target *target, int64_t timestamp)
 {
 	struct err warning;
 
 	if (retention_check_warns(&target->expiry, target->name, timestamp, &warning))
-		copying_note(c, "%s", warning.text);
+		copying_warn(c, "%s", warning.text);
 }
 
 static int target_grown(void *ctx, void *owner, int rc, struct err *err)

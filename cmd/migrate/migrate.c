@@ -200,6 +200,15 @@ static void migrate_pass_warning(void *ctx, const char *text)
 	cutover_warn(m, "%s", text);
 }
 
+/* Not a warning of the cutover: --verify judges missing records by itself. */
+static void migrate_pass_loss(void *ctx, const char *text)
+{
+	struct migrate *m = ctx;
+
+	progress_hide(&m->progress);
+	output_warn(m->run, "%s", text);
+}
+
 static struct str migrate_select(void *ctx, struct str name, struct arena *arena UNUSED)
 {
 	const struct migrate *m = ctx;
@@ -334,6 +343,7 @@ static int migrate_create_transfer(struct migrate *m, struct err *err)
 		.commit_ms = args->checkpoint_ms,
 		.note = migrate_pass_note,
 		.warn = migrate_pass_warning,
+		.lost = migrate_pass_loss,
 		.created = args->follow && !args->dry_run ? report_created_topic : NULL,
 		.failed = args->verify ? NULL : report_failed_topic,
 		.progress = migrate_progress,

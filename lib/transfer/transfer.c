@@ -274,8 +274,8 @@ static void part_note_gap(struct transfer *t, struct part *part, int64_t log_sta
 		return;
 	part->pub.first_offset = log_start_offset;
 	part->target.state.losses.deleted_count += deleted_count;
-	if (!topic->is_gap_noted)
-		transfer_note(t, "%s", err_message(&why));
+	if (!topic->is_gap_noted && t->options.lost)
+		t->options.lost(t->options.ctx, err_message(&why));
 	topic->is_gap_noted = true;
 }
 

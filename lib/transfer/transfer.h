@@ -219,6 +219,8 @@ struct transfer_options {
 	void (*note)(void *ctx, const char *text);
 	/* The same about a target that will not behave as its source does. */
 	void (*warn)(void *ctx, const char *text);
+	/* The same about records that the source has deleted before they were copied. */
+	void (*lost)(void *ctx, const char *text);
 	/* The target of a topic has been created, or validated. */
 	void (*created)(void *ctx, const struct transfer_topic *topic);
 	/* A topic has a `failure`: with `follows` when that is new, else at the end of the run.

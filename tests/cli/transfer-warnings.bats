@@ -1,0 +1,69 @@
+#!/usr/bin/env bats
+# copy, backup, restore and migrate warn of lost, repeated or altered records even with --quiet,
+# and print nothing otherwise.
+
+# shellcheck disable=SC2154  # stderr is set by bats
+load common
+load transfer
+
+# warns TEXT COMMAND...: it succeeds, and this is its only message.
+warns()
+{
+	run -0 --separate-stderr "${@:2}" --quiet
+	err_has "warning: $1"
+	[ "${#stderr_lines[@]}" = 1 ]
+}
+
+is_silent()
+{
+	run -0 "$@" --quiet
+	out ''
+}
+
+@test "copy: warns when it starts over into a target that has records" {
+	create a "$T"
+	is_silent a copy "$T" "$T-to" --group "$T"
+	is_silent a copy "$T" "$T-to" --group "$T"
+	is_silent a copy "$T" "$T-empty" --group "$T"
+	warns "the committed offsets of $T are not for" a copy "$T" "$T-to" --group "$T"
+	warns "$T has no committed offsets" a copy "$T" "$T-to" --group "$T-expired"
+	is_silent a copy "$T" "$T-to" --offset beginning
+}
+
+@test "copy: tells the lost offsets of a pattern from a new source" {
+	create a "$T-1"
+	create a "$T-2"
+	is_silent a copy "$T-[0-9]" "$T"
+	create a "$T-3"
+	is_silent a copy "$T-[0-9]" "$T"
+	warns "$T-" a copy "$T-[0-9]" "$T" --group "$T-expired"
+	err_has "has no committed offsets"
+}
+
+@test "copy: only its first run warns of a target's config" {
+	create a "$T"
+	a topics create "$T-to" -p 1 --wait --config message.timestamp.type=LogAppendTime
+	warns "$T: $T-to has message.timestamp.type" a copy "$T" "$T-to"
+	is_silent a copy "$T" "$T-to"
+}
+
+@test "copy: a failure warns of repetition only between clusters" {
+	create a "$T"
+	set -- a copy "$T" "$T-to" --quiet --jq '. < 3 or error'
+	run -1 "$@"
+	[[ $output != *warning* ]]
+	run -1 "$@" --to "$OTHER"
+	out_has "warning: resuming may repeat up to"
+}
+
+@test "restore and migrate --follow warn of records that the source deleted first" {
+	create a "$T"
+	is_silent a backup saved --topic "$T"
+	a migrate --to "$OTHER" --topic "$T"
+	add a "$T" 4 6
+	a delete-records --topic "$T" --before 5
+	run -7 a backup saved --topic "$T"
+	warns "$T lacks 2 offsets" a restore saved --as 'old.%t'
+	follow migrate --to "$OTHER" --topic "$T"
+	wait_for 60 grep -q "warning: $T-0: offsets 3 to 4 were deleted" migrate.log
+}
