@@ -907,6 +907,7 @@ void checkpoint_finish(struct copying *c, enum commit_outcome outcome)
 
 		if (outcome == COMMIT_DONE) {
 			part_count_copied(c, part, part->taken_count);
+			part->topic->target->dropped_count += part->dropped_count;
 			part->must_seek = false;
 		} else if (outcome == COMMIT_UNKNOWN) {
 			part->doubt_offset = part->next_offset;
@@ -915,7 +916,7 @@ void checkpoint_finish(struct copying *c, enum commit_outcome outcome)
 		if (outcome != COMMIT_DONE)
 			history_set(c, part, (struct last_record){0});
 		part->is_dirty = false;
-		part->taken_count = 0;
+		part->taken_count = part->dropped_count = 0;
 	}
 	if (outcome == COMMIT_DONE)
 		c->written_count += c->printed_count;

@@ -52,7 +52,8 @@ struct copy_target {
 	bool is_compacted;       /* as far as it is known */
 	struct retention_check expiry;
 	bool is_wanted; /* origin.c has the client keep its metadata */
-	bool is_restart_noted;
+	bool is_restart_noted, is_tombstone_noted;
+	int64_t dropped_count; /* tombstones that the copy has committed past */
 };
 
 /* With options.to_origin: the records that one source topic has sent to one target. */
@@ -88,6 +89,7 @@ struct copy_part {
 	int64_t next_offset;
 	int32_t next_epoch;     /* leader epoch of the offset before it, or a later one; -1 */
 	int64_t taken_count;    /* records sent since the last commit */
+	int64_t dropped_count;  /* tombstones left out since then: see copy_drops_tombstone() */
 	int64_t scanned_offset; /* where the last look-ahead ended: see origin.c */
 
 	/* see history.c */
@@ -244,6 +246,8 @@ MUST_USE int targets_compare_configs(struct copying *c, struct err *err);
 void targets_report_conflicts(struct copying *c);
 /* Reports if the target's retention has already passed for a record of this timestamp. */
 void targets_note_expiry(const struct copying *c, struct copy_target *target, int64_t timestamp);
+/* Warns, once for each target, of the tombstones that the filters have dropped so far. */
+void targets_report_tombstones(const struct copying *c);
 /* Gives each topic's target as many partitions as the topic has, or sets its `cannot_grow`. */
 MUST_USE int targets_try_grow(struct copying *c, struct copy_topic *const *topics, size_t count,
 			      struct err *err);

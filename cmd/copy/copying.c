@@ -163,6 +163,7 @@ int copying_run(struct copying *c, struct err *err)
 		if (rc >= 0)
 			continue;
 		if (c->is_stopping || !retry_allows(&c->retry, err)) {
+			targets_report_tombstones(c);
 			outcome_abort(c, err);
 			return rc;
 		}
@@ -170,6 +171,7 @@ int copying_run(struct copying *c, struct err *err)
 		/* Only copying_stop() interrupts this. */
 		retry_wait(&c->retry, c->source.client);
 	}
+	targets_report_tombstones(c);
 	return outcome_conclude(c, err);
 }
 
@@ -436,6 +438,9 @@ static int copying_commit(struct copying *c, struct err *err)
 	if (c->record_count > 0)
 		retry_note_progress(&c->retry);
 	checkpoint_finish(c, COMMIT_DONE);
+	/* Any other run reports the total at its end. */
+	if (c->options.follows)
+		targets_report_tombstones(c);
 	return 0;
 }
 
@@ -520,6 +525,17 @@ static int copy_await_rate(struct copying *c)
 	return c->failure.code || c->is_stopping;
 }
 
+/* Whether leaving this record out may keep a deleted key in the target. A key that the conditions
+ * on keys exclude was never copied. */
+static bool copy_drops_tombstone(const struct copying *c, const struct copy_part *part,
+				 const struct record_view *view)
+{
+	const struct record *r = view->record;
+
+	return part->topic->target->is_compacted && r->key.data && !r->value.data &&
+	       selector_match_key(c->options.selector, view, &(struct err){0}) != 0;
+}
+
 /* 0, an error, or 1: nothing of the record was sent, and copying_may_take() has become false. */
 static int copy_record(struct copying *c, struct copy_part *part, const struct batch *batch,
 		       const struct record *r, struct err *err)
@@ -561,6 +577,8 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct b
 			       "%.*s-%d: offset %" PRId64, STR(view.topic), part->index, r->offset);
 	if (count == 0 && to_origin)
 		origin_note_excluded(c);
+	else if (count == 0 && copy_drops_tombstone(c, part, &view))
+		part->dropped_count++;
 	if (count > 0 && to_origin)
 		rc = origin_route(c, part, &replay, err);
 	if (count > 0 && rc == 0)

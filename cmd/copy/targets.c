@@ -11,6 +11,7 @@
 
 #include "transfer/conflict.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 /* Whether `a` keeps or accepts more than `b`, by a config that both have. */
@@ -251,6 +252,23 @@ void targets_note_expiry(const struct copying *c, struct copy_target *target, in
 
 	if (retention_check_warns(&target->expiry, target->name, timestamp, &warning))
 		copying_warn(c, "%s", warning.text);
+}
+
+void targets_report_tombstones(const struct copying *c)
+{
+	for (size_t i = 0; i < c->known_count; i++) {
+		struct copy_target *target = c->known[i]->target;
+
+		if (target->dropped_count == 0 || target->is_tombstone_noted)
+			continue;
+		target->is_tombstone_noted = true;
+		copying_warn(c,
+			     "the filter has dropped %" PRId64 " tombstone%s, so deleted keys may "
+			     "remain in the compacted topic %.*s; to keep tombstones, filter with "
+			     "--jq 'nulls, (values | CONDITION)'",
+			     target->dropped_count, target->dropped_count == 1 ? "" : "s",
+			     STR(target->name));
+	}
 }
 
 static int target_grown(void *ctx, void *owner, int rc, struct err *err)

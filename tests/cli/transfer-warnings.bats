@@ -67,3 +67,20 @@ is_silent()
 	follow migrate --to "$OTHER" --topic "$T"
 	wait_for 60 grep -q "warning: $T-0: offsets 3 to 4 were deleted" migrate.log
 }
+
+@test "copy: counts the tombstones that a filter withholds from a compacted target" {
+	a topics create "$T" -p 1 --wait --config cleanup.policy=compact
+	printf '%s\n' ann:7 bob:7 ann: bob: | a producer "$T" -K: --null-marker ''
+	warns "the filter has dropped 2 tombstones" a copy "$T" "$T-jq" --jq '. > 5' \
+		--transaction-records 1
+	has a "$T-jq" "7 7"
+	warns "the filter has dropped 1 tombstone," a copy "$T" "$T-grep" --grep 7 --key ann
+	follow copy "$T" "$T-follow" --grep 7
+	wait_for 60 grep -q "the filter has dropped" copy.log
+
+	is_silent a copy "$T" "$T-kept" --jq 'nulls, (values | . > 5)'
+	has a "$T-kept" "null null 7 7"
+	is_silent a copy "$T" "$T-key" --grep-key ann
+	a topics create "$T-log" -p 1 --wait --config retention.ms=-1
+	is_silent a copy "$T" "$T-log" --grep 7
+}
