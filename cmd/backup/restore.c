@@ -473,7 +473,7 @@ static int restore_report_losses(struct restore *r, struct err *err)
 			backup_source_find(&r->source, topics[i]->name)->stored;
 		int64_t lost_count = transfer_losses(topics[i]).deleted_count;
 
-		/* Otherwise they are aborted, compacted or missed records. */
+		/* A count that release 0.6.0 stored may be of aborted or compacted records. */
 		if (lost_count == 0 || !manifest_count_topic(stored).has_expired_records)
 			continue;
 		job_warn(job, "%.*s lacks %s that have expired from the backup",

@@ -32,6 +32,13 @@ static int source_read(void *ctx, struct transfer_part *part, struct batch *out,
 	return backup_reader_read(&s->reader, part->owner, part->next_offset, out, err);
 }
 
+static bool source_has_deleted(void *ctx, const struct transfer_part *part)
+{
+	const struct backup_topic *stored = backup_source_find(ctx, part->topic->name)->stored;
+
+	return stored->partitions[part->index]->expired_offset > 0;
+}
+
 /* The origin that the engine would give the topic in its cluster. A generation with the topic id of
  * its predecessor has different records at the same offsets, so it gets a distinct origin. */
 static struct str source_origin(const struct manifest *m, const struct backup_topic *t,
@@ -77,7 +84,10 @@ void backup_source_init(struct backup_source *s, const struct store *store,
 	const struct manifest *m = &store->manifest;
 
 	*s = (struct backup_source){
-		.ops = {.list = source_list, .read = source_read, .ctx = s},
+		.ops = {.list = source_list,
+			.read = source_read,
+			.has_deleted = source_has_deleted,
+			.ctx = s},
 		.topics = arena_array(arena, m->topic_count, sizeof(*s->topics)),
 	};
 	backup_reader_init(&s->reader, store);

@@ -266,11 +266,12 @@ static struct resume_point part_resume_point(const struct part *part)
 
 static void part_note_gap(struct transfer *t, struct part *part, int64_t log_start_offset)
 {
+	const struct transfer_reader *store = t->options.reader;
 	struct topic *topic = topic_of(part->pub.topic);
 	struct err why;
 	int64_t deleted_count = continuity_gap(part_resume_point(part), log_start_offset, &why);
 
-	if (deleted_count == 0)
+	if (deleted_count == 0 || (store && !store->has_deleted(store->ctx, &part->pub)))
 		return;
 	part->pub.first_offset = log_start_offset;
 	part->target.state.losses.deleted_count += deleted_count;

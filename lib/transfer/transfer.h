@@ -136,6 +136,9 @@ struct transfer_reader {
 	 * next call; the engine checks its CRC. 0: there is none. Partitions are read one after the
 	 * other, each in order, so one open file is enough; a new session may go back. */
 	int (*read)(void *ctx, struct transfer_part *part, struct batch *out, struct err *err);
+	/* Whether it has deleted records of the partition. If not, it never had any before its
+	 * first offset, for example because they were aborted. */
+	bool (*has_deleted)(void *ctx, const struct transfer_part *part);
 	void *ctx;
 };
 

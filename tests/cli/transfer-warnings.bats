@@ -84,3 +84,24 @@ is_silent()
 	a topics create "$T-log" -p 1 --wait --config retention.ms=-1
 	is_silent a copy "$T" "$T-log" --grep 7
 }
+
+@test "restore: aborted records at the start of a partition are no loss" {
+	a topics create "$T" -p 1 --wait
+	a backup saved --topic "$T"
+	a restore saved --as 'old.%t'
+	mkfifo input
+	"$KAVKA_BIN" producer -b "$BROKER" "$T" --transactional-id "$T" <input 3>&- &
+	pids+=($!)
+	exec 4>input
+	echo aborted >&4
+	a consumer "$T" --from-beginning --max-messages 1
+	kill "$!"
+	wait "$!" || true
+	exec 4>&-
+	add a "$T" 1 1
+	wait_for 60 has a "$T" 1
+	a backup saved --topic "$T"
+	run -0 a restore saved --as 'old.%t'
+	[[ $output != *deleted* ]]
+	has a "old.$T" 1
+}
