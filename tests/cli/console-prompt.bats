@@ -264,6 +264,16 @@ is_accounted_for()
 	[ "$(k consumer "$T" --group "$T" --max-messages 1)" = 20 ]
 }
 
+@test "console: a group pauses at a record that its filter needs the registry for" {
+	k producer "$T" --value-format hex <<<000000000102
+	console --registry "http://127.0.0.1:$("$support_dir/free-ports" 1)" \
+		--command-property auto.offset.reset=earliest
+	enter '\filter --jq .==1'
+	enter "\\group $T" 'connection refused*Press Enter to retry'
+	enter '\group' 'left group'
+	[ "$(k consumer "$T" --group "$T" --from-beginning --exit -f %o)" = 0 ]
+}
+
 @test "console: asks before creating a topic; commands and TAB use its cluster" {
 	launch "${T}x"
 	sees_like "*did you mean $T?*N]"
