@@ -23,7 +23,7 @@ static const struct opt export_opts[] = {
 	OPTS_ADMIN,
 	OPTS_SELECTION,
 	{"json", OPT_FLAG, AT(json), .help = "Print JSON instead of YAML."},
-	{"quiet", OPT_FLAG, AT(quiet), .help = "Print data and errors only."},
+	{"quiet", OPT_FLAG, AT(quiet), .help = "Print data, warnings and errors only."},
 	OPT_END,
 };
 

@@ -5,7 +5,7 @@
 
 const struct opt common_opts[COMMON_COUNT + 1] = {
 	[COMMON_QUIET] = {"quiet", OPT_FLAG, .brief = 'q', .flags = OPT_OWN,
-			  .help = "Print data and errors only."},
+			  .help = "Print data, warnings and errors only."},
 	[COMMON_TIMEOUT] = {"timeout", OPT_INT, .arg = "ms", .min = 1, .max = INT32_MAX,
 			    .flags = OPT_OWN,
 			    .help = "The timeout of each request, including its retries."},

@@ -20,9 +20,9 @@
 #include "output/grid.h"
 
 enum output_format {
-	OUTPUT_TEXT,	/* as Apache's tool prints it */
-	OUTPUT_JSON,	/* one object a line */
-	OUTPUT_TABLE,	/* aligned columns with titles */
+	OUTPUT_TEXT,  /* as Apache's tool prints it */
+	OUTPUT_JSON,  /* one object a line */
+	OUTPUT_TABLE, /* aligned columns with titles */
 };
 
 struct output_args {
@@ -32,14 +32,21 @@ struct output_args {
 
 /* The shared rows of a table whose AT() knows a field `output`. */
 #define OPTS_OUTPUT \
-	{"output", OPT_STRING, AT(output.format), .arg = "format", .flags = OPT_OWN, \
-	 .complete = COMPLETE_WORDS, .words = "text json table", \
+	{"output", \
+	 OPT_STRING, \
+	 AT(output.format), \
+	 .arg = "format", \
+	 .flags = OPT_OWN, \
+	 .complete = COMPLETE_WORDS, \
+	 .words = "text json table", \
 	 .help = "The output format: text (as Apache's tool), json (one object per line) or " \
 		 "table."}, \
-	{"json", OPT_FLAG, AT(output.json), .flags = OPT_OWN, \
-	 .help = "Print one JSON object per line; short for --output json."}, \
-	{"quiet", OPT_FLAG, AT(output.quiet), .flags = OPT_OWN, \
-	 .help = "Print data and errors only."}
+		{"json", OPT_FLAG, AT(output.json), .flags = OPT_OWN, \
+		 .help = "Print one JSON object per line; short for --output json."}, \
+	{ \
+		"quiet", OPT_FLAG, AT(output.quiet), \
+			.flags = OPT_OWN, .help = "Print data, warnings and errors only." \
+	}
 
 /* E_USAGE for a format that there is none of. */
 MUST_USE int output_format(const struct output_args *args, enum output_format *out,

@@ -89,7 +89,7 @@ static inline bool consumer_has_empty_topic(const struct consumer_args *args)
 	 .help = "Print one JSON object per line; short for --output json."}, \
 	OPTS_RECORD_FORMAT, \
 	{"quiet", OPT_FLAG, AT(output.quiet), .brief = 'q', .flags = OPT_OWN, \
-	 .help = "Print data and errors only, without the final record count."}
+	 .help = "Print data, warnings and errors only, without the final record count."}
 #define CONSUMER_OPTS_FORMATTER \
 	{"formatter", OPT_STRING, AT(formatter.class_name), .arg = "class", \
 	 .complete = COMPLETE_WORDS, \

@@ -22,7 +22,7 @@ static const struct opt groups_opts[] = {
 	{"json", OPT_FLAG, AT(output.json), .flags = OPT_OWN,
 	 .help = "Print one JSON object per line; short for --output json."},
 	{"quiet", OPT_FLAG, AT(output.quiet), .flags = OPT_OWN,
-	 .help = "Print data and errors only."},
+	 .help = "Print data, warnings and errors only."},
 #define GROUPS "consumer groups, or those of --type"
 #include "cmd/groups/groups_opts.def"
 #undef GROUPS

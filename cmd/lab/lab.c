@@ -19,7 +19,7 @@
 		 "$XDG_STATE_HOME/kavka/labs or ~/.local/state/kavka/labs."}
 
 #define OPT_QUIET \
-	{"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data and errors only."}
+	{"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data, warnings and errors only."}
 
 static const struct opt up_opts[] = {
 	OPTS_LAB,

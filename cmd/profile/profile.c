@@ -39,7 +39,7 @@ static int profile_remove(struct run *run, void *args);
 static const struct opt output_opts[] = {OPTS_OUTPUT, OPT_END};
 
 static const struct opt quiet_opts[] = {
-	{"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data and errors only."},
+	{"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data, warnings and errors only."},
 	OPT_END,
 };
 
@@ -64,7 +64,8 @@ static const struct opt show_opts[] = {
 		 .complete = COMPLETE_FILE, \
 		 .help = "Import the configs of this properties file."}, \
 	{ \
-		"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data and errors only." \
+		"quiet", OPT_FLAG, AT(output.quiet), \
+			.help = "Print data, warnings and errors only." \
 	}
 
 static const struct opt add_opts[] = {
@@ -81,7 +82,7 @@ static const struct opt import_opts[] = {
 	 .help = "The profile's name, or a prefix for the names of a YAML file's clusters."},
 	{"bootstrap-server", OPT_STRING, AT(bootstrap_server), .arg = "servers", .brief = 'b',
 	 .help = "The bootstrap brokers (host:port), if the file names none."},
-	{"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data and errors only."},
+	{"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data, warnings and errors only."},
 	OPT_END,
 };
 
