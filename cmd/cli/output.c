@@ -4,6 +4,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static bool quiet;
@@ -60,26 +61,33 @@ void output_say(const char *fmt, ...)
 	va_end(args);
 }
 
+PRINTF_LIKE(3, 0)
+static void output_message(const struct run *run, const char *label, const char *fmt, va_list args)
+{
+	char *text;
+
+	if (vasprintf(&text, fmt, args) < 0)
+		abort();
+	print_error("%s: %s%s\n", run->name, label, text);
+	free(text);
+}
+
 void output_note(const struct run *run, const char *fmt, ...)
 {
-	char text[2048];
 	va_list args;
 
 	if (quiet)
 		return;
 	va_start(args, fmt);
-	vsnprintf(text, sizeof(text), fmt, args);
+	output_message(run, "", fmt, args);
 	va_end(args);
-	print_error("%s: %s\n", run->name, text);
 }
 
 void output_warn(const struct run *run, const char *fmt, ...)
 {
-	char text[2048];
 	va_list args;
 
 	va_start(args, fmt);
-	vsnprintf(text, sizeof(text), fmt, args);
+	output_message(run, "warning: ", fmt, args);
 	va_end(args);
-	print_error("%s: warning: %s\n", run->name, text);
 }

@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define STARTS_TEXT_BYTES 1000 /* leaves room for the rest of a message */
+#define STARTS_TEXT_BYTES 1000
 
 struct skipped_start {
 	struct partition_key key;
