@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "schema/json_schema.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -178,7 +179,8 @@ static int answer_give(struct answer *a, const struct schema **out, struct err *
 /* Whether an error is permanent, and therefore cached. */
 static bool answer_lasts(int rc)
 {
-	return rc == E_NOT_FOUND || rc == E_INVALID || rc == E_AUTH || rc == E_MALFORMED;
+	return rc == E_NOT_FOUND || rc == E_INVALID || rc == E_AUTH || rc == E_MALFORMED ||
+	       rc == -EPROTO;
 }
 
 /* The name of the first rule that a client applies in `mode`, "WRITE" or "READ"; else NULL.
@@ -255,7 +257,7 @@ static int schemas_get(struct schemas *r, char *key, const char *path, int32_t i
 	a->schema = (struct schema){.id = id, .subject = a->subject};
 	if (rc == 0)
 		rc = answer_read(a, json, &why);
-	a->rc = rc;
+	a->rc = rc == E_MALFORMED ? -EPROTO : rc;
 	a->why = why;
 	return answer_give(a, out, err);
 }
@@ -301,9 +303,14 @@ int schemas_by_id(struct schemas *r, int32_t id, const char *subject, const stru
 int schemas_by_guid(struct schemas *r, const char *guid, const struct schema **out, struct err *err)
 {
 	char path[64];
+	int rc;
 
 	snprintf(path, sizeof(path), "/schemas/guids/%s", guid);
-	return schemas_get(r, xasprintf("guid/%s", guid), path, -1, NULL, out, err);
+	rc = schemas_get(r, xasprintf("guid/%s", guid), path, -1, NULL, out, err);
+	/* A registry without this route may respond like a proxy, but not for an unused id. */
+	if (rc == -EPROTO && schemas_id(r, INT32_MAX, NULL, out, NULL) == E_NOT_FOUND)
+		return err_set(err, E_MALFORMED, "the schema registry does not support GUIDs");
+	return rc;
 }
 
 int schemas_by_frame(struct schemas *r, struct slice *bytes, const char *subject,

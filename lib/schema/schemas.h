@@ -7,7 +7,8 @@
  *	schemas_free(r);
  *
  * Results live as long as the `struct schemas`. Errors are those of http_session_call(); E_INVALID:
- * the schema cannot be used. */
+ * the schema cannot be used. Fetching a schema fails with -EPROTO if the response is not a
+ * registry's, such as a proxy's error page, so that it is not taken for a malformed record. */
 #ifndef KAVKA_SCHEMA_SCHEMAS_H
 #define KAVKA_SCHEMA_SCHEMAS_H
 

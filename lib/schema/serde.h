@@ -34,6 +34,8 @@
 #include "base/err.h"
 #include "base/props.h"
 
+#include <errno.h>
+
 #define REGISTRY_VARIABLE "KAVKA_REGISTRY_URL"
 
 struct avro_type;
@@ -186,7 +188,7 @@ bool serde_header_conflicts(const struct serde *s, enum serde_part part, struct 
 /* Whether an error of decoding concerns access to the registry, and says nothing of the record. */
 static inline bool serde_is_outage(int rc)
 {
-	return rc == E_UNREACHABLE || rc == E_TIMEOUT || rc == E_AUTH;
+	return rc == E_UNREACHABLE || rc == E_TIMEOUT || rc == E_AUTH || rc == -EPROTO;
 }
 
 /* Where an outage is an error despite the format auto or `raw_on_error`. A job that commits its

@@ -10,11 +10,16 @@ setup_file()
 	KAVKA_REGISTRY_URL=$("$support_dir/schema-registry" start "$BATS_FILE_TMPDIR/registry" \
 		"$BROKER" --topic "schemas-$$")
 	DOWN=--registry=http://127.0.0.1:$("$support_dir/free-ports" 1)
-	export KAVKA_REGISTRY_URL DOWN
+	"$support_dir/registry-proxy" "$KAVKA_REGISTRY_URL" >"$BATS_FILE_TMPDIR/proxy" 3>&- &
+	PROXY_PID=$!
+	wait_for 60 test -s "$BATS_FILE_TMPDIR/proxy"
+	PROXY=--registry=$(head -n 1 "$BATS_FILE_TMPDIR/proxy")
+	export KAVKA_REGISTRY_URL DOWN PROXY PROXY_PID
 }
 
 teardown_file()
 {
+	kill "$PROXY_PID"
 	"$support_dir/schema-registry" stop "$BATS_FILE_TMPDIR/registry"
 	suite_stop
 }
@@ -85,4 +90,25 @@ consume() { decoded consumer "$@" --from-beginning --exit --isolation-level read
 	k producer "$T" --value-format hex <<<007fffffffff
 	decoded copy "$T" "$T-to" --grep 7
 	[ "$(consume "$T-to" | xargs)" = "7 7" ]
+}
+
+@test "registry outage: a proxy's own response is no verdict on a record" {
+	local page
+
+	for page in html fail/{404,200}/schemas; do
+		run -1 decoded copy "$T" "$T-to" --grep 7 "$PROXY/$page"
+		run -1 k consumer "$T" --group "$T" --from-beginning --exit --value-format avro \
+			--skip-message-on-error "$PROXY/$page"
+		run -0 consume "$T" --grep 7 "$PROXY/$page"
+	done
+	decoded copy "$T" "$T-to" --grep 7
+	[ "$(consume "$T-to" | xargs)" = "7 7" ]
+	[ "$(consume "$T" --group "$T" -f %o)" = 1 ]
+}
+
+@test "registry outage: bytes that resemble a GUID stop no copy if the registry has no GUIDs" {
+	printf '01%040d\n' 0 | k producer "$T" --value-format hex
+	k delete-records --topic "$T" --before 2
+	run -1 decoded copy "$T" "$T-to" --grep 7 "$PROXY/fail/404/schemas"
+	decoded copy "$T" "$T-to" --grep 7 "$PROXY/fail/404/guids"
 }

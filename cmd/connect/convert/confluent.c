@@ -4,6 +4,8 @@
 #include "schema/json_schema.h"
 #include "schema/protobuf.h"
 
+#include <errno.h>
+
 #define STRATEGY_PACKAGE "io.confluent.kafka.serializers.subject."
 #define TOPIC_STRATEGY STRATEGY_PACKAGE "TopicNameStrategy"
 #define STRATEGIES \
@@ -186,7 +188,7 @@ static int registry_result(struct confluent *c, int rc, struct err *err)
 	if (rc == 0)
 		return 0;
 	schemas_forget_failures(c->schemas);
-	if (rc == E_MALFORMED)
+	if (rc == E_MALFORMED || rc == -EPROTO)
 		rc = E_INVALID;
 	else if (rc == E_NOT_FOUND || rc == E_INVALID)
 		rc = E_MALFORMED;
