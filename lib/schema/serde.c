@@ -866,7 +866,8 @@ static int framed_encode_edited(struct serde *s, struct part *p, struct str topi
 	const struct schema *latest;
 	int rc = part_schema_for(s, p, topic, text, &latest, err);
 
-	if (rc == E_INTERRUPTED)
+	/* A later run may find the latest schema, unless this user may not read it. */
+	if (rc == E_INTERRUPTED || (serde_is_outage(rc) && rc != E_AUTH))
 		return rc;
 	if (rc < 0)
 		return framed_write_rounded(s, p, original, text, err);

@@ -112,3 +112,15 @@ consume() { decoded consumer "$@" --from-beginning --exit --isolation-level read
 	run -1 decoded copy "$T" "$T-to" --grep 7 "$PROXY/fail/404/schemas"
 	decoded copy "$T" "$T-to" --grep 7 "$PROXY/fail/404/guids"
 }
+
+@test "registry outage: an edit is not rounded for lack of the latest schema" {
+	local edited
+
+	k producer "$T" --value-format avro --value-schema '"float"' <<<1
+	edited=$(k consumer "$T" --tail 1 --exit --json --value-format avro | jq -c '.value = 1234567.89')
+	k producer "$T" --value-format avro --value-schema '"double"' <<<1
+	set -- k producer "$T" --input json --value-format avro
+	run -3 "$@" "$PROXY/fail/503/latest" <<<"$edited"
+	run -0 "$@" "$PROXY/fail/403/latest" <<<"$edited"
+	out_has "is rounded"
+}
