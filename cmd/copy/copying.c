@@ -558,8 +558,10 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct b
 		if (c->is_stopping)
 			return 1;
 	}
-	/* Without a transaction, each retry would repeat the records before this one. */
-	if (serde_is_outage(count) && !c->options.is_one_cluster && c->dirty_count > 0) {
+	/* Each retry would write the records before this one again. A transaction aborts them, but
+	 * a run that follows would fill the target with them for as long as the outage lasts. */
+	if (serde_is_outage(count) && (!c->options.is_one_cluster || c->options.follows) &&
+	    c->dirty_count > 0) {
 		const struct err outage = *err;
 
 		rc = copying_commit(c, err);

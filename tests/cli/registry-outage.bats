@@ -124,3 +124,16 @@ consume() { decoded consumer "$@" --from-beginning --exit --isolation-level read
 	run -0 "$@" "$PROXY/fail/403/latest" <<<"$edited"
 	out_has "is rounded"
 }
+
+has_retried() { [ "$(grep -c "resuming from" "$1")" -ge 2 ]; }
+
+@test "registry outage: copy --follow commits the earlier records before it waits" {
+	local log=$BATS_TEST_TMPDIR/log
+
+	timeout 100 "$KAVKA_BIN" copy -b "$BROKER" "$T" "$T-to" --follow --value-format auto \
+		--readable --grep 7 "$DOWN" &>"$log" 3>&- &
+	wait_for 60 has_retried "$log"
+	kill "$!"
+	wait "$!" || true
+	[ "$(consume "$T-to")" = 7 ]
+}
