@@ -1172,8 +1172,12 @@ static int serde_decode_part(struct serde *s, enum serde_part part, struct str t
 	rc = part_decode(s, p, topic, record, bytes, out, &p->error);
 	if (rc == 0)
 		return 0;
-	if (rc == E_INTERRUPTED || (serde_is_outage(rc) && !tolerates_outage))
+	if (rc == E_INTERRUPTED || (serde_is_outage(rc) && !tolerates_outage)) {
+		/* The caller may retry this record. */
+		if (p->is_framed)
+			schemas_forget_failures(s->schemas);
 		return err_set(err, rc, "%s: %s", p->word, err_message(&p->error));
+	}
 	*out = stored;
 	out->error = err_message(&p->error);
 	if (!p->has_reported_error)

@@ -6,6 +6,7 @@ deleting a subject that is referenced.
 A schema with the word "invalid" in it is not valid. A schema's GUID is its id in 128 bits.
 A new version inherits the rules of the previous one.
 The first request for a path with "busy" in it fails with 408, and the next two with 503.
+The first with "denied" in its query fails with 403.
 """
 
 import http.server
@@ -19,6 +20,7 @@ subjects = {}  # name -> list of ids
 deleted = {}
 schemas = []  # id - 1 -> what was posted
 busy_statuses = [408, 503, 503]
+denied_statuses = [403]
 
 
 class Problem(Exception):
@@ -83,6 +85,8 @@ def schema_in_context(schema_id, wanted):
 def answer(method, path, query, body):
     if busy_statuses and "busy" in "/".join(path):
         raise Problem(busy_statuses.pop(0), 50002, "Try again")
+    if denied_statuses and "denied" in query:
+        raise Problem(denied_statuses.pop(), 40301, "Denied")
     match [method, *path]:
         case ["GET", "subjects", subject, "versions", version]:
             return version_of(subject, version, query == "deleted=true")

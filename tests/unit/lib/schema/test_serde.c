@@ -569,6 +569,26 @@ static void deleted_references(void **state)
 	schemas_free(r);
 }
 
+static void an_outage_that_fails_a_record_is_not_cached(void **state)
+{
+	struct serde *writer =
+		serde_of((struct registry_args){.value_format = "avro", .value_schema = USER});
+	struct serde *s =
+		serde_of((struct registry_args){.value_format = "auto", .value_subject = "denied"});
+	struct serde_text text;
+	struct slice bytes;
+
+	(void)state;
+	assert_int_equal(encode(writer, "t", "{\"name\":\"A\"}", &bytes), 0);
+	assert_int_equal(decode(s, bytes, &text), 0);
+	assert_true(text.is_stored);
+	serde_set_outage_policy(s, OUTAGE_FAILS_ALL);
+	assert_int_equal(decode(s, bytes, &text), E_AUTH);
+	assert_decoded(s, bytes, "{\"name\":\"A\"}");
+	serde_free(s);
+	serde_free(writer);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -586,6 +606,7 @@ int main(void)
 		cmocka_unit_test(latin1_is_not_registered),
 		cmocka_unit_test(ids_in_headers),
 		cmocka_unit_test(deleted_references),
+		cmocka_unit_test(an_outage_that_fails_a_record_is_not_cached),
 	};
 
 	signal(SIGPIPE, SIG_IGN);
