@@ -1,4 +1,5 @@
 /* The snapshots beside the log, and the parts of the log that they make superfluous. */
+#include "base/affix.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "raft/raft_int.h"
@@ -15,13 +16,6 @@ static int entry_cmp(const void *a, const void *b)
 	if (x->id.end_offset != y->id.end_offset)
 		return x->id.end_offset < y->id.end_offset ? -1 : 1;
 	return (x->id.epoch > y->id.epoch) - (x->id.epoch < y->id.epoch);
-}
-
-static bool ends_with(const char *name, const char *suffix)
-{
-	size_t len = strlen(name), suffix_len = strlen(suffix);
-
-	return len >= suffix_len && strcmp(name + len - suffix_len, suffix) == 0;
 }
 
 char *raft_snapshot_path(const struct raft *r, struct snapshot_id id)
@@ -55,7 +49,8 @@ static int snapshot_found(void *ctx, const char *name, bool is_dir)
 		return 0;
 	if (snapshot_parse_name(name, &id)) {
 		snapshot_list_add(r, id);
-	} else if (ends_with(name, ".checkpoint.part") || ends_with(name, ".checkpoint.deleted")) {
+	} else if (text_ends_with(name, ".checkpoint.part") ||
+		   text_ends_with(name, ".checkpoint.deleted")) {
 		path = xasprintf("%s/%s", r->dir, name);
 		(void)r->options.env->ops->unlink(r->options.env, path);
 		free(path);

@@ -1,5 +1,6 @@
 #include "security/authorizer.h"
 
+#include "base/affix.h"
 #include "base/mem.h"
 #include "base/os/libc.h"
 
@@ -191,11 +192,6 @@ static void take_rules(struct acls *acls, const struct image *image)
 		qsort(acls->rules, acls->rule_count, sizeof(*acls->rules), rule_compare);
 }
 
-static bool begins_with(struct str s, struct str prefix)
-{
-	return s.len >= prefix.len && memcmp(s.data, prefix.data, prefix.len) == 0;
-}
-
 static _Atomic uint64_t last_number;
 
 const struct acls *acls_new(const struct image *image)
@@ -218,7 +214,7 @@ const struct acls *acls_new(const struct image *image)
 			if (type != acl->resource_type)
 				acls->of_type[acl->resource_type].names = names;
 			type = acl->resource_type;
-			while (shorter && !begins_with(acl->name, shorter->name))
+			while (shorter && !str_starts_with(acl->name, shorter->name))
 				shorter = shorter->shorter;
 			last = names++;
 			*last = (struct acl_name){acl->name, i, i, i, shorter};
@@ -367,7 +363,7 @@ static void ask_all(struct question *q, enum acl_resource type, struct str name)
 			after = middle;
 	}
 	for (n = first > 0 ? &names[first - 1] : NULL; n; n = n->shorter) {
-		if (!begins_with(name, n->name))
+		if (!str_starts_with(name, n->name))
 			continue;
 		if (n->name.len == name.len)
 			ask(q, n->literal, n->prefixed);

@@ -7,6 +7,7 @@
  * has it already: then a copy would only outlive its revocation. */
 #include "cmd/backup/restore_int.h"
 
+#include "base/affix.h"
 #include "client/acls.h"
 
 #include <stdlib.h>
@@ -27,11 +28,6 @@ static bool is_broad(const struct acl *acl)
 static struct str prefix_of(const struct acl *broad)
 {
 	return broad->pattern_type == ACL_PREFIXED ? broad->name : STR_LIT("");
-}
-
-static bool has_prefix(struct str name, struct str prefix)
-{
-	return name.len >= prefix.len && memcmp(name.data, prefix.data, prefix.len) == 0;
 }
 
 /* The index of the first topic whose name is not lower. */
@@ -58,11 +54,11 @@ static void add_literals(struct restore *r, struct spec *spec, struct spec_acl b
 	struct str prefix = prefix_of(&broad.acl);
 
 	for (size_t i = first_topic_from(spec, prefix);
-	     i < spec->topic_count && has_prefix(spec->topics[i].name, prefix); i++) {
+	     i < spec->topic_count && str_starts_with(spec->topics[i].name, prefix); i++) {
 		struct source_topic *t = backup_source_find(&r->source, spec->topics[i].name);
 		struct spec_acl literal = broad;
 
-		if (is_in_force && has_prefix(r->rows[t - r->source.topics].target, prefix))
+		if (is_in_force && str_starts_with(r->rows[t - r->source.topics].target, prefix))
 			continue;
 		literal.acl.pattern_type = ACL_LITERAL;
 		literal.acl.name = t->name;

@@ -1,5 +1,6 @@
 #include "cmd/cli/confluent.h"
 
+#include "base/affix.h"
 #include "base/say.h"
 #include "format/field.h"
 #include "format/record_reader.h"
@@ -18,11 +19,6 @@ static const struct {
 	{"json-schema", "kafka-json-schema-", "JsonSchemaMessage", "KafkaJsonSchemaDeserializer"},
 };
 
-static bool has_prefix(const char *text, const char *prefix)
-{
-	return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 const char *confluent_format(const struct run *run, const char *class, const char *role)
 {
 	const char *name = class ? field_class_simple_name(class) : NULL;
@@ -30,9 +26,10 @@ const char *confluent_format(const struct run *run, const char *class, const cha
 	for (size_t i = 0; i < ARRAY_LEN(tools); i++) {
 		const char *prefix = tools[i].class_prefix;
 
-		if (!name && has_prefix(run->command->alias, tools[i].tool_prefix))
+		if (!name && text_starts_with(run->command->alias, tools[i].tool_prefix))
 			return tools[i].format;
-		if (name && has_prefix(name, prefix) && strcmp(name + strlen(prefix), role) == 0)
+		if (name && text_starts_with(name, prefix) &&
+		    strcmp(name + strlen(prefix), role) == 0)
 			return tools[i].format;
 	}
 	return NULL;

@@ -1,5 +1,6 @@
 #include "cmd/connect/debezium.h"
 
+#include "base/affix.h"
 #include "base/utf8.h"
 
 #include <ctype.h>
@@ -93,8 +94,5 @@ bool debezium_is_release_1(const char *topic_prefix, const char *server_name)
 
 bool debezium_is_envelope(const struct data_schema *schema)
 {
-	size_t len = strlen(ENVELOPE_SUFFIX);
-
-	return schema && schema->name.len >= len &&
-	       memcmp(schema->name.data + schema->name.len - len, ENVELOPE_SUFFIX, len) == 0;
+	return schema && str_ends_with(schema->name, STR_LIT(ENVELOPE_SUFFIX));
 }

@@ -3,6 +3,7 @@
 #include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
 
+#include "base/affix.h"
 #include "base/mem.h"
 #include "client/admin.h"
 #include "output/print.h"
@@ -23,13 +24,6 @@ bool streams_reads_topic(const struct group_view *view, struct str topic)
 }
 
 /* ---- Internal topics ---------------------------------------------------------------------- */
-
-static bool str_ends_with(struct str s, const char *end)
-{
-	size_t len = strlen(end);
-
-	return s.len >= len && memcmp(s.data + s.len - len, end, len) == 0;
-}
 
 /* "...-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-0000000012-topic" */
 static bool is_join_topic(struct arena *a, struct str topic)
@@ -56,9 +50,11 @@ bool streams_made_topic(struct arena *a, struct str application, struct str topi
 	if (topic.len <= len || memcmp(topic.data, application.data, len) != 0 ||
 	    topic.data[len] != '-')
 		return false;
-	return str_ends_with(topic, "-changelog") || str_ends_with(topic, "-repartition") ||
-	       str_ends_with(topic, "-subscription-registration-topic") ||
-	       str_ends_with(topic, "-subscription-response-topic") || is_join_topic(a, topic);
+	return str_ends_with(topic, STR_LIT("-changelog")) ||
+	       str_ends_with(topic, STR_LIT("-repartition")) ||
+	       str_ends_with(topic, STR_LIT("-subscription-registration-topic")) ||
+	       str_ends_with(topic, STR_LIT("-subscription-response-topic")) ||
+	       is_join_topic(a, topic);
 }
 
 /* A topology still lists the topics that an earlier reset has deleted. The first names are those

@@ -1,3 +1,4 @@
+#include "base/affix.h"
 #include "base/java_pattern.h"
 
 #include <ctype.h>
@@ -14,23 +15,10 @@ static const char *const posix_classes[][2] = {
 	{"{Space}", "space"},
 };
 
-static bool starts_with(struct str text, const char *prefix)
-{
-	return text.len >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
-}
-
 static void skip(struct str *rest, size_t len)
 {
 	rest->data += len;
 	rest->len -= len;
-}
-
-static bool take(struct str *rest, const char *prefix)
-{
-	if (!starts_with(*rest, prefix))
-		return false;
-	skip(rest, strlen(prefix));
-	return true;
 }
 
 static void copy(struct str *rest, size_t len, struct out *out)
@@ -43,7 +31,7 @@ static void copy(struct str *rest, size_t len, struct out *out)
 /* Up to and including `end`, or else all. */
 static void copy_through(struct str *rest, const char *end, struct out *out)
 {
-	while (rest->len > 0 && !starts_with(*rest, end))
+	while (rest->len > 0 && !str_starts_with(*rest, str_of(end)))
 		copy(rest, 1, out);
 	copy(rest, strlen(end), out);
 }
@@ -53,7 +41,7 @@ static long peek_unit(struct str text)
 {
 	char digits[5] = {0};
 
-	if (text.len < UNIT_ESCAPE_LEN || !starts_with(text, "\\u"))
+	if (text.len < UNIT_ESCAPE_LEN || !str_starts_with(text, STR_LIT("\\u")))
 		return -1;
 	memcpy(digits, text.data + 2, 4);
 	if (strspn(digits, "0123456789abcdefABCDEF") < 4)
@@ -85,7 +73,7 @@ static void translate_property(struct str *rest, bool is_in_class, struct out *o
 	struct str name = {rest->data + 2, rest->len - 2};
 
 	for (size_t i = 0; i < ARRAY_LEN(posix_classes); i++) {
-		if (!take(&name, posix_classes[i][0]))
+		if (!str_skip(&name, str_of(posix_classes[i][0])))
 			continue;
 		if (is_in_class)
 			out_printf(out, "[:%s%s:]", negation, posix_classes[i][1]);
@@ -94,7 +82,7 @@ static void translate_property(struct str *rest, bool is_in_class, struct out *o
 		*rest = name;
 		return;
 	}
-	if (starts_with(name, "{"))
+	if (str_starts_with(name, STR_LIT("{")))
 		copy_through(rest, "}", out);
 	else
 		copy(rest, 3, out);
@@ -108,11 +96,11 @@ static bool is_class_escape(struct str text)
 
 static void translate_escape(struct str *rest, bool is_in_class, struct out *out)
 {
-	if (starts_with(*rest, "\\Q"))
+	if (str_starts_with(*rest, STR_LIT("\\Q")))
 		copy_through(rest, "\\E", out);
-	else if (starts_with(*rest, "\\p") || starts_with(*rest, "\\P"))
+	else if (str_starts_with(*rest, STR_LIT("\\p")) || str_starts_with(*rest, STR_LIT("\\P")))
 		translate_property(rest, is_in_class, out);
-	else if (starts_with(*rest, "\\c"))
+	else if (str_starts_with(*rest, STR_LIT("\\c")))
 		copy(rest, 3, out);
 	else if (!translate_unit(rest, out))
 		copy(rest, 2, out);
@@ -121,12 +109,12 @@ static void translate_escape(struct str *rest, bool is_in_class, struct out *out
 /* Whether the text begins like [:alpha:]. */
 static bool is_posix_bracket(struct str text)
 {
-	if (!take(&text, "[:"))
+	if (!str_skip(&text, STR_LIT("[:")))
 		return false;
-	(void)take(&text, "^");
+	(void)str_skip(&text, STR_LIT("^"));
 	while (text.len > 0 && islower((unsigned char)text.data[0]))
 		skip(&text, 1);
-	return starts_with(text, ":]");
+	return str_starts_with(text, STR_LIT(":]"));
 }
 
 /* The members of a class up to its end, a nested class or an intersection. */
@@ -134,7 +122,7 @@ static void translate_members(struct str *rest, bool is_first, struct out *out)
 {
 	bool follows_class = false;
 
-	for (; rest->len > 0 && !starts_with(*rest, "&&"); is_first = false) {
+	for (; rest->len > 0 && !str_starts_with(*rest, STR_LIT("&&")); is_first = false) {
 		char next = rest->data[0];
 		bool is_class = is_class_escape(*rest);
 
@@ -163,7 +151,8 @@ static bool translate_union(struct str *rest, unsigned depth, bool is_first, str
 {
 	const char *separator = "";
 
-	while (rest->len > 0 && !starts_with(*rest, "&&") && (is_first || rest->data[0] != ']')) {
+	while (rest->len > 0 && !str_starts_with(*rest, STR_LIT("&&")) &&
+	       (is_first || rest->data[0] != ']')) {
 		out_text(out, separator);
 		if (rest->data[0] != '[' || is_posix_bracket(*rest)) {
 			out_byte(out, '[');
@@ -183,13 +172,13 @@ static bool translate_class(struct str *rest, unsigned depth, struct out *out)
 {
 	skip(rest, 1);
 
-	bool is_negated = take(rest, "^"), is_first = true;
+	bool is_negated = str_skip(rest, STR_LIT("^")), is_first = true;
 	struct str members = *rest;
 	size_t start = out->len;
 
 	out_text(out, is_negated ? "[^" : "[");
 	translate_members(rest, true, out);
-	if (take(rest, "]")) {
+	if (str_skip(rest, STR_LIT("]"))) {
 		out_byte(out, ']');
 		return true;
 	}
@@ -206,9 +195,9 @@ static bool translate_class(struct str *rest, unsigned depth, struct out *out)
 			return false;
 		out_byte(out, ')');
 		is_first = false;
-	} while (take(rest, "&&"));
+	} while (str_skip(rest, STR_LIT("&&")));
 	out_text(out, ")(?s:.))");
-	return take(rest, "]");
+	return str_skip(rest, STR_LIT("]"));
 }
 
 bool java_pattern_translate(struct str pattern, struct out *out)

@@ -3,6 +3,7 @@
 #define SAY_PLACE "tls"
 #include "tls/tls_int.h"
 
+#include "base/affix.h"
 #include "base/buf.h"
 #include "base/java_property.h"
 #include "base/mem.h"
@@ -361,13 +362,6 @@ int tls_truststore_read(const struct tls_options *o, struct tls_store *out, stru
 
 /* ---- Single settings ------------------------------------------------------------------------- */
 
-static bool name_ends_with(const char *name, const char *key)
-{
-	size_t len = strlen(name), key_len = strlen(key);
-
-	return len >= key_len && strcmp(name + len - key_len, key) == 0;
-}
-
 static int check_certificates(const char *name, const char *text, struct err *err)
 {
 	struct tls_store store;
@@ -396,16 +390,16 @@ static int check_key(const char *name, const char *text, struct err *err)
 
 int tls_check_setting(const char *name, const char *value, struct err *err)
 {
-	bool is_type = name_ends_with(name, "ssl.keystore.type") ||
-		       name_ends_with(name, "ssl.truststore.type");
-	bool is_certificates = name_ends_with(name, "ssl.keystore.certificate.chain") ||
-			       name_ends_with(name, "ssl.truststore.certificates");
+	bool is_type = text_ends_with(name, "ssl.keystore.type") ||
+		       text_ends_with(name, "ssl.truststore.type");
+	bool is_certificates = text_ends_with(name, "ssl.keystore.certificate.chain") ||
+			       text_ends_with(name, "ssl.truststore.certificates");
 	int rc;
 
 	if (is_type && !type_is_pem(value) && strcasecmp(value, "JKS") != 0 &&
 	    strcasecmp(value, "PKCS12") != 0)
 		return err_set(err, E_INVALID, "%s must be JKS, PKCS12 or PEM", name);
-	if (!is_certificates && !name_ends_with(name, "ssl.keystore.key"))
+	if (!is_certificates && !text_ends_with(name, "ssl.keystore.key"))
 		return 0;
 	rc = openssl_load(err);
 	if (rc < 0)

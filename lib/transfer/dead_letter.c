@@ -1,3 +1,4 @@
+#include "base/affix.h"
 #include "transfer/dead_letter.h"
 
 #include <string.h>
@@ -96,11 +97,6 @@ bool dead_letter_parse(struct dead_letter *out, const struct record *r)
 	return format != NULL;
 }
 
-static bool has_prefix(struct str key, const char *prefix)
-{
-	return prefix && key.len >= strlen(prefix) && memcmp(key.data, prefix, strlen(prefix)) == 0;
-}
-
 /* Whether the header belongs to the format, and no header after `pos` has the same key. */
 static bool header_is_of_last_death(const struct dead_letter_format *format, const struct record *r,
 				    struct str key, const uint8_t *pos)
@@ -109,7 +105,7 @@ static bool header_is_of_last_death(const struct dead_letter_format *format, con
 	bool is_own = false;
 
 	for (size_t i = 0; i < PREFIXES_MAX; i++)
-		is_own |= has_prefix(key, format->prefixes[i]);
+		is_own |= format->prefixes[i] && str_starts_with(key, str_of(format->prefixes[i]));
 	for (size_t i = 0; i < NAMES_MAX && format->names[i]; i++)
 		is_own |= str_is(key, format->names[i]);
 	while (is_own && record_header_next(r, &pos, &later))
@@ -126,7 +122,7 @@ size_t dead_letter_strip(const struct dead_letter *letter, const struct record *
 	size_t count = 0;
 
 	while (record_header_next(r, &pos, &h))
-		if (!has_prefix(h.key, RETRY_PREFIX) &&
+		if (!str_starts_with(h.key, STR_LIT(RETRY_PREFIX)) &&
 		    !header_is_of_last_death(letter->format, r, h.key, pos))
 			out[count++] = h;
 	return count;

@@ -17,6 +17,7 @@
  * entry for each topic: the CRC-32C of its origin and its partition count (both int32). */
 #include "transfer/transfer_int.h"
 
+#include "base/affix.h"
 #include "base/mem.h"
 #include "client/admin.h"
 
@@ -40,10 +41,7 @@ struct scan {
 
 bool transfer_is_state_topic(struct str name)
 {
-	const size_t len = strlen(TRANSFER_STATE_TOPIC);
-
-	return name.len >= len &&
-	       memcmp(name.data + name.len - len, TRANSFER_STATE_TOPIC, len) == 0;
+	return str_ends_with(name, STR_LIT(TRANSFER_STATE_TOPIC));
 }
 
 int transfer_need_rights(struct rights *rights, struct client *to, struct str topic,

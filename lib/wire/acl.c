@@ -1,3 +1,4 @@
+#include "base/affix.h"
 #include "wire/acl.h"
 
 #include <arpa/inet.h>
@@ -117,11 +118,6 @@ bool acl_filter_is_valid(const struct acl *filter, const char **what)
 	       is_number(filter->permission, ACL_PERMISSION_COUNT);
 }
 
-static bool begins_with(struct str s, struct str prefix)
-{
-	return s.len >= prefix.len && memcmp(s.data, prefix.data, prefix.len) == 0;
-}
-
 static bool name_matches(const struct acl *filter, const struct acl *acl)
 {
 	if (filter->pattern_type != ACL_MATCH && filter->pattern_type != ACL_ANY_PATTERN &&
@@ -131,7 +127,7 @@ static bool name_matches(const struct acl *filter, const struct acl *acl)
 		return true;
 	if (filter->pattern_type != ACL_MATCH)
 		return false;
-	return acl->pattern_type == ACL_PREFIXED ? begins_with(filter->name, acl->name)
+	return acl->pattern_type == ACL_PREFIXED ? str_starts_with(filter->name, acl->name)
 						 : str_is(acl->name, ACL_ANYTHING);
 }
 

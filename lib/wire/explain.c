@@ -1,5 +1,6 @@
 #include "wire/explain.h"
 
+#include "base/affix.h"
 #include "wire/explain_int.h"
 #include "wire/header.h"
 #include "wire/scan.h"
@@ -45,22 +46,15 @@ const char *explain_text(const uint8_t *data, size_t len, char text[EXPLAIN_VALU
 	return text;
 }
 
-static bool name_ends(const char *name, const char *end)
-{
-	size_t len = strlen(name), end_len = strlen(end);
-
-	return len >= end_len && strcmp(name + len - end_len, end) == 0;
-}
-
 /* What a number stands for, "" if it is only a number. */
 static const char *number_meaning(const struct wire_field *f, int64_t number, char text[64])
 {
 	const struct api *api;
 
 	text[0] = '\0';
-	if (f->type == WIRE_INT16 && name_ends(f->name, "ErrorCode")) {
+	if (f->type == WIRE_INT16 && text_ends_with(f->name, "ErrorCode")) {
 		snprintf(text, 64, " (%s)", number ? kafka_error_name((int)number) : "NONE");
-	} else if (f->type == WIRE_INT16 && name_ends(f->name, "ApiKey")) {
+	} else if (f->type == WIRE_INT16 && text_ends_with(f->name, "ApiKey")) {
 		api = api_by_key((int)number);
 		if (api)
 			snprintf(text, 64, " (%s)", api->name);

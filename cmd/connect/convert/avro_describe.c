@@ -160,7 +160,7 @@ static void write_metadata(struct describer *d, const struct data_schema *schema
 	for (size_t i = 0; i < schema->parameter_count; i++) {
 		struct str key = schema->parameters[i].key;
 
-		if (!convert_has_prefix(key, STR_LIT("avro")))
+		if (!str_starts_with(key, STR_LIT("avro")))
 			continue;
 		out_byte(d->out, ',');
 		json_write_string(d->out, key);
@@ -336,7 +336,7 @@ static int describe_enum(struct describer *d, const struct data_schema *schema, 
 	for (size_t i = 0; i < schema->parameter_count; i++) {
 		struct str symbol = schema->parameters[i].key;
 
-		if (convert_skip(&symbol, STR_LIT(AVRO_DATA_ENUM "."))) {
+		if (str_skip(&symbol, STR_LIT(AVRO_DATA_ENUM "."))) {
 			out_text(d->out, count++ > 0 ? "," : "");
 			json_write_string(d->out, symbol);
 		}

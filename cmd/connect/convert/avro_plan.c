@@ -417,7 +417,7 @@ static void map_metadata(struct avro_planner *r, const struct avro_type *t, stru
 	}
 	add_parameters(r, draft, json_node_get(t->json, "connect.parameters"));
 	for (const struct json_node *a = t->json ? t->json->first : NULL; a; a = a->next) {
-		if (a->text.data && convert_has_prefix(a->key, STR_LIT("avro")))
+		if (a->text.data && str_starts_with(a->key, STR_LIT("avro")))
 			confluent_add_parameter(r->call, draft, a->key, a->text);
 	}
 	if (usage.field_default && !json_node_get(t->json, "connect.default"))
@@ -426,7 +426,7 @@ static void map_metadata(struct avro_planner *r, const struct avro_type *t, stru
 	merge_parameters(r, draft);
 	if (!name.data && type_is_named(t))
 		name = str_of(t->name);
-	if (!draft->name.data && !convert_has_prefix(name, STR_LIT(AVRO_DATA_UNNAMED)))
+	if (!draft->name.data && !str_starts_with(name, STR_LIT(AVRO_DATA_UNNAMED)))
 		draft->name = name;
 	draft->is_optional |= usage.is_optional;
 }

@@ -113,7 +113,7 @@ static const char *unit_of(const struct data_schema *schema)
 	};
 	struct str name = schema->name;
 
-	if (!convert_skip(&name, STR_LIT("io.debezium.time.")))
+	if (!str_skip(&name, STR_LIT("io.debezium.time.")))
 		return avro_data_logical_name(schema->logical);
 	for (size_t i = 0; i < ARRAY_LEN(debezium); i++) {
 		if (str_is(name, debezium[i].name))
@@ -138,7 +138,7 @@ static const char *other_meaning(const struct avro_type *t, const struct data_va
 	logical = avro_data_logical_of(t);
 	if (unit && logical) {
 		wanted = str_of(logical);
-		convert_skip(&wanted, STR_LIT("local-"));
+		str_skip(&wanted, STR_LIT("local-"));
 		return strcasecmp(wanted.data, unit) == 0 ? NULL : logical;
 	}
 	name = json_node_name(json_node_get(t->json, "connect.name"));

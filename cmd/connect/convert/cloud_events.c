@@ -98,7 +98,7 @@ static int cloud_events_skip(struct cloud_events *c, const struct cloud_event_in
 		reason = "the header source or op is missing (copy those fields with HeaderFrom)";
 	else if (str_is_null(schema_name))
 		return err_set(in->err, E_MALFORMED, "%s", reason);
-	if (c->has_warned || convert_has_prefix(schema_name, COMMON_SCHEMA_PREFIX))
+	if (c->has_warned || str_starts_with(schema_name, COMMON_SCHEMA_PREFIX))
 		return 0;
 	c->has_warned = true;
 	say_warn("writing null values to %.*s: %s", STR(in->record->topic), reason);
@@ -187,7 +187,7 @@ static int json_find_data(struct str event, struct str *out, struct err *err)
 	struct json_value value;
 	struct str name;
 
-	convert_skip(&event, STR_LIT("\xef\xbb\xbf"));
+	str_skip(&event, STR_LIT("\xef\xbb\xbf"));
 	scan.pos = event.data;
 	scan.syntax = JSON_SYNTAX_LEADING_ZEROS;
 

@@ -127,7 +127,7 @@ const struct data_schema *confluent_shape(const struct confluent_call *call,
 	for (size_t i = 0; i < schema->parameter_count; i++) {
 		const struct data_parameter *p = &schema->parameters[i];
 
-		if (convert_has_prefix(p->key, str_of(prefix)))
+		if (str_starts_with(p->key, str_of(prefix)))
 			confluent_add_parameter(call, &draft, p->key, p->value);
 	}
 	return data_schema_intern(call->pool, &draft);

@@ -2,6 +2,7 @@
 #ifndef KAVKA_CMD_CONNECT_CONVERT_CONVERT_H
 #define KAVKA_CMD_CONNECT_CONVERT_CONVERT_H
 
+#include "base/affix.h"
 #include "base/decimal.h"
 #include "cmd/connect/plugin.h"
 
@@ -21,20 +22,6 @@ union convert_real {
 static inline struct str convert_text_of(const struct out *out)
 {
 	return (struct str){out->len > 0 ? (const char *)out->data : "", out->len};
-}
-
-static inline bool convert_has_prefix(struct str text, struct str prefix)
-{
-	return text.len >= prefix.len && memcmp(text.data, prefix.data, prefix.len) == 0;
-}
-
-/* Removes `prefix`, which is not empty, if `text` begins with it. */
-static inline bool convert_skip(struct str *text, struct str prefix)
-{
-	if (!convert_has_prefix(*text, prefix))
-		return false;
-	*text = (struct str){text->data + prefix.len, text->len - prefix.len};
-	return true;
 }
 
 /* Copies `text` into `arena` and empties it. E_MALFORMED if it has failed. */

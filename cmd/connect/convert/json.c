@@ -140,7 +140,7 @@ static int json_parse(struct arena *arena, struct str text, const struct json_no
 		      struct err *err)
 {
 	*out = NULL;
-	convert_skip(&text, STR_LIT("\xef\xbb\xbf"));
+	str_skip(&text, STR_LIT("\xef\xbb\xbf"));
 	if (text.len >= 2 &&
 	    (text.data[0] == 0 || text.data[1] == 0 || be16(text.data) >= UTF16_BOM))
 		return err_set(err, E_MALFORMED, "the data is not JSON in UTF-8, but %s",
@@ -182,9 +182,9 @@ static int json_schema_of(struct json_converter *c, struct data_json_reader *r, 
 static bool json_open_compact(struct json_converter *c, struct data_json_reader *r, struct str text,
 			      const struct data_schema **schema, const struct json_node **payload)
 {
-	if (!convert_skip(&text, ENVELOPE_START))
+	if (!str_skip(&text, ENVELOPE_START))
 		return false;
-	if (c->cache.last_read && convert_skip(&text, c->cache.last_read->text)) {
+	if (c->cache.last_read && str_skip(&text, c->cache.last_read->text)) {
 		*schema = c->cache.last_read->schema;
 	} else {
 		const char *end =
@@ -193,10 +193,9 @@ static bool json_open_compact(struct json_converter *c, struct data_json_reader 
 
 		if (found.len == 0 || json_schema_of(c, r, found, schema) < 0)
 			return false;
-		convert_skip(&text, found);
+		str_skip(&text, found);
 	}
-	return convert_skip(&text, ENVELOPE_MIDDLE) && text.len > 0 &&
-	       text.data[--text.len] == '}' &&
+	return str_skip(&text, ENVELOPE_MIDDLE) && text.len > 0 && text.data[--text.len] == '}' &&
 	       json_tree_parse(r->arena, text, JSON_SYNTAX_LEADING_ZEROS, payload, NULL) == 0;
 }
 

@@ -164,7 +164,7 @@ static size_t foreign_parameters(struct arena *arena, const struct data_schema *
 	*keys = arena_array(arena, schema->parameter_count, sizeof(**keys));
 	*values = arena_array(arena, schema->parameter_count, sizeof(**values));
 	for (size_t i = 0; i < schema->parameter_count; i++) {
-		if (convert_has_prefix(schema->parameters[i].key, STR_LIT(JSON_DATA)))
+		if (str_starts_with(schema->parameters[i].key, STR_LIT(JSON_DATA)))
 			continue;
 		(*keys)[count] = schema->parameters[i].key;
 		(*values)[count++] = schema->parameters[i].value;
@@ -226,7 +226,7 @@ static void describe_enum(const struct describer *d, const struct data_schema *s
 	for (size_t i = 0; i < schema->parameter_count; i++) {
 		struct str symbol = schema->parameters[i].key;
 
-		if (!convert_skip(&symbol, STR_LIT(JSON_DATA_ENUM ".")))
+		if (!str_skip(&symbol, STR_LIT(JSON_DATA_ENUM ".")))
 			continue;
 		if (str_is(symbol, JSON_DATA_NULL_SYMBOL))
 			out_text(d->out, "null");

@@ -31,7 +31,7 @@ bool protobuf_data_has_entries(const struct protobuf_field *field);
 static inline bool protobuf_data_is_union(const struct data_schema *schema)
 {
 	return schema->type == DATA_STRUCT &&
-	       convert_has_prefix(schema->name, STR_LIT(PROTOBUF_DATA_UNION));
+	       str_starts_with(schema->name, STR_LIT(PROTOBUF_DATA_UNION));
 }
 
 #endif

@@ -222,11 +222,8 @@ static bool name_is_reserved(struct str name)
 /* Readers treat an array of such messages as a map, and keep one element for each key. */
 static bool struct_resembles_entry(const struct data_schema *schema, struct str name)
 {
-	const struct str suffix = STR_LIT("Entry");
-
-	return name.len >= suffix.len &&
-	       memcmp(name.data + name.len - suffix.len, suffix.data, suffix.len) == 0 &&
-	       schema->field_count == 2 && data_schema_find(schema, STR_LIT("key")) >= 0 &&
+	return str_ends_with(name, STR_LIT("Entry")) && schema->field_count == 2 &&
+	       data_schema_find(schema, STR_LIT("key")) >= 0 &&
 	       data_schema_find(schema, STR_LIT("value")) >= 0;
 }
 
@@ -266,7 +263,7 @@ static int describe_enum(struct describer *d, struct message *m, struct str name
 		struct str symbol = schema->parameters[i].key;
 		int64_t number;
 
-		if (!convert_skip(&symbol, STR_LIT(PROTOBUF_DATA_ENUM ".")) ||
+		if (!str_skip(&symbol, STR_LIT(PROTOBUF_DATA_ENUM ".")) ||
 		    !java_parse_long(schema->parameters[i].value, &number))
 			continue;
 		if (confluent_check_name(d->call, symbol) < 0)

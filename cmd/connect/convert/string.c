@@ -74,9 +74,9 @@ static void restore_ascii(struct out *text)
 	struct str rest = convert_text_of(text);
 
 	for (text->len = 0; rest.len > 0; text->len++) {
-		if (convert_skip(&rest, STR_LIT(YEN_SIGN))) {
+		if (str_skip(&rest, STR_LIT(YEN_SIGN))) {
 			text->data[text->len] = '\\';
-		} else if (convert_skip(&rest, STR_LIT(OVERLINE))) {
+		} else if (str_skip(&rest, STR_LIT(OVERLINE))) {
 			text->data[text->len] = '~';
 		} else {
 			text->data[text->len] = (uint8_t)*rest.data++;

@@ -120,7 +120,7 @@ static int datagen_schema_text(struct datagen *d, const struct connect_config *c
 		return 0;
 	rc = generator_read_file(&d->arena, path, out, err);
 	if (rc == 0)
-		convert_skip(out, STR_LIT("\xef\xbb\xbf"));
+		str_skip(out, STR_LIT("\xef\xbb\xbf"));
 	if (rc != E_NOT_FOUND)
 		return rc;
 	/* The original then looks among the resources of its jar. */

@@ -1,6 +1,7 @@
 #define SAY_PLACE "connect/mirror"
 #include "cmd/connect/mirror/maker_config.h"
 
+#include "base/affix.h"
 #include "base/providers.h"
 #include "base/say.h"
 #include "cmd/connect/mirror/flow.h"
@@ -70,15 +71,10 @@ static const char *const rest_prefixes[] = {
 
 static const char *const client_prefixes[] = {"admin", "consumer", "producer", NULL};
 
-static bool has_prefix(const char *key, const char *prefix)
-{
-	return strncmp(key, prefix, strlen(prefix)) == 0;
-}
-
 static bool has_any_prefix(const char *key, const char *const *prefixes)
 {
 	for (; *prefixes; prefixes++)
-		if (has_prefix(key, *prefixes))
+		if (text_starts_with(key, *prefixes))
 			return true;
 	return false;
 }
@@ -94,7 +90,8 @@ static bool is_among(const char *name, const char *const *names, size_t count)
 static bool is_connector_key(const char *key)
 {
 	if (is_among(key, framework_keys, ARRAY_LEN(framework_keys) - 1) ||
-	    has_prefix(key, "config.providers") || has_prefix(key, "replication.policy") ||
+	    text_starts_with(key, "config.providers") ||
+	    text_starts_with(key, "replication.policy") ||
 	    (mirror_is_connection_key(key) && strcmp(key, "bootstrap.servers") != 0))
 		return true;
 	/* Apache's connectors do not declare it, so only a flow can set it. */
@@ -119,7 +116,7 @@ static void copy_stripped(const struct props *file, const char *prefix, struct p
 	size_t len = strlen(prefix);
 
 	for (const struct prop *p = file->items; p < file->items + file->count; p++)
-		if (has_prefix(p->key, prefix) && p->key[len])
+		if (text_starts_with(p->key, prefix) && p->key[len])
 			props_set(out, p->key + len, p->value);
 }
 
@@ -320,11 +317,11 @@ static bool key_has_effect(const char *key, const char *const *clusters, size_t 
 			   struct arena *arena)
 {
 	for (size_t i = 0; i < count; i++) {
-		if (has_prefix(key, arena_printf(arena, "%s.", clusters[i])))
+		if (text_starts_with(key, arena_printf(arena, "%s.", clusters[i])))
 			return true;
-		for (size_t j = 0; j < count && has_prefix(key, clusters[i]); j++)
-			if (has_prefix(key,
-				       arena_printf(arena, "%s->%s.", clusters[i], clusters[j])))
+		for (size_t j = 0; j < count && text_starts_with(key, clusters[i]); j++)
+			if (text_starts_with(
+				    key, arena_printf(arena, "%s->%s.", clusters[i], clusters[j])))
 				return true;
 	}
 	for (const struct config_def *row = maker_keys; row->name; row++)

@@ -1,20 +1,12 @@
+#include "base/affix.h"
 #include "cmd/connect/mirror/policy.h"
-
-static bool starts_with(struct str text, const char *prefix)
-{
-	size_t len = strlen(prefix);
-
-	return text.len >= len && memcmp(text.data, prefix, len) == 0;
-}
 
 /* Removes the suffix if it is there. */
 static bool strip_suffix(struct str *text, const char *suffix)
 {
-	size_t len = strlen(suffix);
-
-	if (text->len < len || memcmp(text->data + text->len - len, suffix, len) != 0)
+	if (!str_ends_with(*text, str_of(suffix)))
 		return false;
-	text->len -= len;
+	text->len -= strlen(suffix);
 	return true;
 }
 
@@ -73,11 +65,11 @@ bool mirror_is_internal(const struct mirror_policy *policy, struct str topic)
 	const char *separator = policy->internal_separator;
 	struct str stem = topic;
 
-	if (starts_with(topic, "__") || starts_with(topic, "."))
+	if (str_starts_with(topic, STR_LIT("__")) || str_starts_with(topic, STR_LIT(".")))
 		return true;
 	if (!strip_suffix(&stem, "internal") || !strip_suffix(&stem, separator))
 		return false;
-	return starts_with(topic, "mm2") ||
+	return str_starts_with(topic, STR_LIT("mm2")) ||
 	       (strip_suffix(&stem, "checkpoints") && strip_suffix(&stem, separator));
 }
 

@@ -295,7 +295,7 @@ int outbox_json_expand(const struct outbox_json *options, struct data_value *val
 	const struct json_node *json;
 	struct data_value expanded;
 
-	if (!convert_has_prefix(value->bytes, STR_LIT("{")))
+	if (!str_starts_with(value->bytes, STR_LIT("{")))
 		return err_set(err, E_MALFORMED, "it does not start with '{'");
 	if (convert_check_json(value->bytes, err) < 0 ||
 	    json_tree_parse(arena, value->bytes, JSON_SYNTAX_STRICT, &json, err) < 0 ||

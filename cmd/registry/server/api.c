@@ -1,6 +1,7 @@
 /* The routes, and the helpers that all handlers share. */
 #include "cmd/registry/server/api_int.h"
 
+#include "base/affix.h"
 #include "base/utf8.h"
 #include "http/route.h"
 #include "http/text.h"
@@ -301,10 +302,7 @@ static bool request_parse(struct api_call *call)
 
 	if (strcmp(call->method, "POST") != 0 && strcmp(call->method, "PUT") != 0)
 		return true;
-	if (text.len >= strlen(BYTE_ORDER_MARK) &&
-	    memcmp(text.data, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
-		text = (struct str){text.data + strlen(BYTE_ORDER_MARK),
-				    text.len - strlen(BYTE_ORDER_MARK)};
+	str_skip(&text, STR_LIT(BYTE_ORDER_MARK));
 	call->request = json_load_str(text, 0, &why);
 	if (!json_is_object(call->request))
 		return api_fail(call, API_BAD_REQUEST, "The request body is not a JSON object: %s",

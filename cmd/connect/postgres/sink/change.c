@@ -1,3 +1,4 @@
+#include "base/affix.h"
 #include "cmd/connect/postgres/sink/change.h"
 
 /* The server's limits. */
@@ -187,21 +188,13 @@ static int key_read(struct jdbc_change *c, const struct jdbc_options *o,
 			    pool, arena, err);
 }
 
-static bool name_ends_with(const struct data_schema *schema, const char *suffix)
-{
-	size_t len = strlen(suffix);
-
-	return schema->name.len >= len &&
-	       memcmp(schema->name.data + schema->name.len - len, suffix, len) == 0;
-}
-
 static bool is_envelope(const struct data_value *value)
 {
 	const struct data_schema *schema = value->schema;
 	int after = value->type == DATA_STRUCT ? data_schema_find(schema, STR_LIT("after")) : -1;
 
 	return after >= 0 && schema->fields[after].schema->type == DATA_STRUCT &&
-	       (str_is_null(schema->name) || name_ends_with(schema, ".Envelope")) &&
+	       (str_is_null(schema->name) || str_ends_with(schema->name, STR_LIT(".Envelope"))) &&
 	       data_value_member(value, STR_LIT("op"));
 }
 
@@ -260,7 +253,8 @@ static const struct data_value *cloud_event_unwrap(const struct data_value *valu
 {
 	const struct data_value *data = NULL;
 
-	if (value->type == DATA_STRUCT && name_ends_with(value->schema, "CloudEvents.Envelope"))
+	if (value->type == DATA_STRUCT &&
+	    str_ends_with(value->schema->name, STR_LIT("CloudEvents.Envelope")))
 		data = data_value_member(value, STR_LIT("data"));
 	return data && data->type == DATA_STRUCT ? data : value;
 }
@@ -280,7 +274,8 @@ int jdbc_change_read(struct jdbc_change *c, const struct jdbc_options *o,
 	} else if (is_envelope(value)) {
 		source = data_value_member(value, STR_LIT("source"));
 		rc = envelope_read(c, o, value, err);
-	} else if (value->schema && name_ends_with(value->schema, ".SchemaChangeValue")) {
+	} else if (value->schema &&
+		   str_ends_with(value->schema->name, STR_LIT(".SchemaChangeValue"))) {
 		c->action = JDBC_SKIP;
 	} else if (value->type == DATA_STRING && o->string_column) {
 		struct data_header member = {str_of(o->string_column), *value};

@@ -1,6 +1,7 @@
 /* Dates, times, timestamps and intervals. */
 #include "cmd/connect/postgres/source/types_int.h"
 
+#include "base/affix.h"
 #include "base/calendar.h"
 
 #define TIME(name) "io.debezium.time." name
@@ -80,11 +81,12 @@ bool cdc_parse_timestamp(struct str text, struct calendar_time *t)
 	int32_t zone = 0;
 
 	text.len -= is_bc ? 3 : 0;
-	if (!take_digits(&text, YEAR_DIGITS_MAX, &year) || !cdc_skip(&text, "-") ||
-	    !take_digits(&text, 2, &month) || !cdc_skip(&text, "-") || !take_digits(&text, 2, &day))
+	if (!take_digits(&text, YEAR_DIGITS_MAX, &year) || !str_skip(&text, STR_LIT("-")) ||
+	    !take_digits(&text, 2, &month) || !str_skip(&text, STR_LIT("-")) ||
+	    !take_digits(&text, 2, &day))
 		return false;
 	*t = (struct calendar_time){.year = is_bc ? 1 - year : year, (int)month, (int)day};
-	if (cdc_skip(&text, " ") && calendar_take_time(&text, t) &&
+	if (str_skip(&text, STR_LIT(" ")) && calendar_take_time(&text, t) &&
 	    calendar_take_zone(&text, &zone))
 		t->second -= zone;
 	return text.len == 0;
@@ -270,10 +272,10 @@ static bool take_clock(struct str *text, int64_t sign, struct interval *interval
 {
 	int64_t minutes, seconds, fraction = 0;
 
-	if (!take_digits(text, 2, &minutes) || !cdc_skip(text, ":") ||
+	if (!take_digits(text, 2, &minutes) || !str_skip(text, STR_LIT(":")) ||
 	    !take_digits(text, 2, &seconds))
 		return false;
-	if (cdc_skip(text, ".")) {
+	if (str_skip(text, STR_LIT("."))) {
 		size_t len = text->len;
 
 		if (!take_digits(text, FRACTION_DIGITS_MAX, &fraction))
@@ -291,24 +293,24 @@ static bool parse_interval(struct str text, struct interval *interval)
 {
 	*interval = (struct interval){0};
 	while (text.len > 0) {
-		int64_t sign = cdc_skip(&text, "-") ? -1 : 1, number;
+		int64_t sign = str_skip(&text, STR_LIT("-")) ? -1 : 1, number;
 
-		cdc_skip(&text, "+");
+		str_skip(&text, STR_LIT("+"));
 		if (!take_digits(&text, INTERVAL_DIGITS_MAX, &number))
 			return false;
 		number *= sign;
-		if (cdc_skip(&text, " year"))
+		if (str_skip(&text, STR_LIT(" year")))
 			interval->years = number;
-		else if (cdc_skip(&text, " mon"))
+		else if (str_skip(&text, STR_LIT(" mon")))
 			interval->months = number;
-		else if (cdc_skip(&text, " day"))
+		else if (str_skip(&text, STR_LIT(" day")))
 			interval->days = number;
-		else if (cdc_skip(&text, ":") && take_clock(&text, sign, interval))
+		else if (str_skip(&text, STR_LIT(":")) && take_clock(&text, sign, interval))
 			interval->hours = number;
 		else
 			return false;
-		cdc_skip(&text, "s");
-		cdc_skip(&text, " ");
+		str_skip(&text, STR_LIT("s"));
+		str_skip(&text, STR_LIT(" "));
 	}
 	return true;
 }

@@ -1,5 +1,6 @@
 #include "cmd/connect/postgres/source/types_int.h"
 
+#include "base/affix.h"
 #include "base/rfc_uuid.h"
 #include "cmd/connect/config.h"
 #include "cmd/connect/convert/json.h"
@@ -197,16 +198,6 @@ struct str cdc_scratch_take(struct cdc_converter *converter)
 	return str_dup(converter->arena, text);
 }
 
-bool cdc_skip(struct str *text, const char *prefix)
-{
-	size_t len = strlen(prefix);
-
-	if (text->len < len || memcmp(text->data, prefix, len) != 0)
-		return false;
-	*text = (struct str){text->data + len, text->len - len};
-	return true;
-}
-
 bool cdc_parse_real(struct str text, enum data_type type, double *out)
 {
 	char copy[REAL_TEXT_MAX], *end;
@@ -240,7 +231,7 @@ static bool take_quoted(struct cdc_converter *converter, struct str *text, struc
 	}
 	*out = cdc_scratch_take(converter);
 	*text = (struct str){text->data + i, text->len - i};
-	return cdc_skip(text, "\"");
+	return str_skip(text, STR_LIT("\""));
 }
 
 /* Appends to an array in the arena, which doubles when `count` is a power of two. */
@@ -340,7 +331,7 @@ struct data_value cdc_binary_value(struct cdc_converter *converter,
 static bool bytea_convert(struct cdc_converter *converter, UNUSED const struct cdc_codec *codec,
 			  const struct data_schema *schema, struct str text, struct data_value *out)
 {
-	if (!cdc_skip(&text, "\\x") || !cdc_parse_hex(converter, text, &text))
+	if (!str_skip(&text, STR_LIT("\\x")) || !cdc_parse_hex(converter, text, &text))
 		return false;
 	*out = cdc_binary_value(converter, schema, text);
 	return true;
@@ -408,9 +399,9 @@ static bool hstore_convert(struct cdc_converter *converter, UNUSED const struct 
 	while (text.len > 0) {
 		struct str key, value = STR_NULL;
 
-		if ((count > 0 && !cdc_skip(&text, ", ")) || !take_quoted(converter, &text, &key) ||
-		    !cdc_skip(&text, "=>") ||
-		    (!cdc_skip(&text, "NULL") && !take_quoted(converter, &text, &value)))
+		if ((count > 0 && !str_skip(&text, STR_LIT(", "))) ||
+		    !take_quoted(converter, &text, &key) || !str_skip(&text, STR_LIT("=>")) ||
+		    (!str_skip(&text, STR_LIT("NULL")) && !take_quoted(converter, &text, &value)))
 			return false;
 		hstore_add(converter->arena, &items, &count, key, value);
 	}
@@ -463,7 +454,7 @@ static bool array_convert(struct cdc_converter *converter, const struct cdc_code
 	while (!str_is(text, "}")) {
 		struct str element;
 
-		if ((count > 0 && !cdc_skip(&text, delimiter)) ||
+		if ((count > 0 && !str_skip(&text, str_of(delimiter))) ||
 		    !take_element(converter, &text, *delimiter, &element))
 			return false;
 
@@ -519,7 +510,7 @@ bool cdc_convert_default(struct cdc_converter *converter, const struct cdc_codec
 
 	if (strcmp(type->name, type->base) != 0 || codec->schema->type == DATA_STRUCT ||
 	    (type->labels ? quote != expression : !codec->scalar->generated) ||
-	    cdc_skip(&text, "NULL::"))
+	    str_skip(&text, STR_LIT("NULL::")))
 		return false;
 	if (is_function_call(expression))
 		text = str_of(codec->scalar->generated);

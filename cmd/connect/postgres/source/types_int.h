@@ -39,8 +39,6 @@ const struct data_schema *cdc_simple_schema(struct cdc_converter *converter, enu
 					    const char *name);
 /* Moves the content of converter->scratch to the arena. */
 struct str cdc_scratch_take(struct cdc_converter *converter);
-/* Advances past `prefix` if the text begins with it. */
-bool cdc_skip(struct str *text, const char *prefix);
 bool cdc_parse_real(struct str text, enum data_type type, double *out);
 bool cdc_parse_hex(struct cdc_converter *converter, struct str text, struct str *out);
 
