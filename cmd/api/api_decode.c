@@ -1,6 +1,7 @@
 /* Bytes that were captured elsewhere: --decode. */
 #include "cmd/api/api_int.h"
 
+#include "base/hex.h"
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "output/hex_dump.h"
@@ -16,14 +17,6 @@
 #define DECODE_FILE_BYTES_MAX (256 * 1024 * 1024)
 
 /* ---- --decode ----------------------------------------------------------------------------- */
-
-static int hex_digit(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c = (char)tolower((unsigned char)c);
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
 
 /* Hexadecimal digits with blanks, ':' or line ends between them; false: something else. */
 static bool hex_parse(const char *text, size_t len, struct out *out)

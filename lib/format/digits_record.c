@@ -1,5 +1,6 @@
 #include "format/digits_record.h"
 
+#include "base/hex.h"
 #include "base/mem.h"
 #include "base/units.h"
 #include "wire/base64.h"
@@ -21,14 +22,6 @@ void digits_reader_fini(struct digits_reader *r)
 	*r = (struct digits_reader){0};
 }
 
-static int hex_value(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c |= 0x20;
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 int hex_decode(struct arena *arena, struct str text, struct slice *out, struct err *err)
 {
 	uint8_t *bytes = arena_alloc(arena, text.len / 2 + 1);
@@ -41,8 +34,8 @@ int hex_decode(struct arena *arena, struct str text, struct slice *out, struct e
 			i++;
 			continue;
 		}
-		high = hex_value(text.data[i]);
-		low = i + 1 < text.len ? hex_value(text.data[i + 1]) : -1;
+		high = hex_digit(text.data[i]);
+		low = i + 1 < text.len ? hex_digit(text.data[i + 1]) : -1;
 		if (high < 0 || low < 0)
 			return err_set(err, E_MALFORMED,
 				       "'%.*s' (at digit %zu) is not a pair of hexadecimal digits",

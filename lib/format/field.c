@@ -1,5 +1,6 @@
 #include "format/field.h"
 
+#include "base/hex.h"
 #include "base/utf8.h"
 #include "output/number_text.h"
 
@@ -101,8 +102,7 @@ static int field_uuid(struct slice s, struct arena *scratch, struct str *out, st
 		}
 		ok = isxdigit(s.data[i]) && digits < 16;
 		groups[group] = groups[group] << 4 |
-				(isdigit(s.data[i]) ? (uint64_t)s.data[i] - '0'
-						    : ((uint64_t)s.data[i] | 0x20) - 'a' + 10);
+				(uint64_t)hex_digit((char)s.data[i]);
 		digits++;
 	}
 	if (!ok || group != ARRAY_LEN(groups) - 1 || digits == 0)

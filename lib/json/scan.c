@@ -1,5 +1,6 @@
 #include "json/scan_int.h"
 
+#include "base/hex.h"
 #include "base/utf8.h"
 #include "json/block.h"
 
@@ -123,14 +124,6 @@ char json_peek(struct json_scan *s)
 }
 
 /* ---- Scalars ------------------------------------------------------------------------------ */
-
-static int hex_digit(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c |= 0x20;
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
 
 /* After the backslash. */
 static int scan_escape(struct json_scan *s, struct err *err)

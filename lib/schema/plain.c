@@ -1,5 +1,6 @@
 #include "schema/plain.h"
 
+#include "base/hex.h"
 #include "json/scan.h"
 #include "json/write.h"
 #include "output/number_text.h"
@@ -60,14 +61,6 @@ void plain_base64(struct out *text, struct slice bytes)
 	arena_init(&scratch);
 	out_text(text, base64_encode(&scratch, bytes.data, bytes.len, NULL));
 	arena_fini(&scratch);
-}
-
-static int hex_digit(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c = (char)tolower((unsigned char)c);
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
 int plain_unhex(struct str text, struct out *bytes, struct err *err)
