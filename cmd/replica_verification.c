@@ -9,6 +9,7 @@
 #include "cmd/cli/signals.h"
 
 #include "base/clock.h"
+#include "base/order.h"
 #include "client/admin.h"
 #include "client/admin_configs.h"
 #include "client/partition_index.h"
@@ -146,13 +147,6 @@ static void print_time(void)
 
 /* ---- Selecting partitions -------------------------------------------------------------------- */
 
-static int id_order(const void *a, const void *b)
-{
-	int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 static struct str id_key(const struct uuid *id)
 {
 	return (struct str){(const char *)id->bytes, sizeof(id->bytes)};
@@ -167,7 +161,7 @@ static void add_partition(struct verification *v, const struct metadata_response
 
 	if (p->replica_nodes_count > 0) {
 		memcpy(ids, p->replica_nodes, (size_t)p->replica_nodes_count * sizeof(*ids));
-		qsort(ids, (size_t)p->replica_nodes_count, sizeof(*ids), id_order);
+		qsort(ids, (size_t)p->replica_nodes_count, sizeof(*ids), int32_order);
 	}
 	*c = (struct compared){
 		.topic = topic,
@@ -191,7 +185,7 @@ static void collect_brokers(struct verification *v)
 	for (size_t i = 0; i < v->count; i++)
 		for (int32_t r = 0; r < v->partitions[i].replica_count; r++)
 			v->brokers[count++] = v->partitions[i].replicas[r].broker_id;
-	qsort(v->brokers, count, sizeof(*v->brokers), id_order);
+	qsort(v->brokers, count, sizeof(*v->brokers), int32_order);
 	for (size_t i = 0; i < count; i++)
 		if (i == 0 || v->brokers[i] != v->brokers[i - 1])
 			v->brokers[v->broker_count++] = v->brokers[i];

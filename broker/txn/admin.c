@@ -1,6 +1,7 @@
 /* Administrative requests: DescribeTransactions, ListTransactions. */
 #include "txn/txn_int.h"
 
+#include "base/order.h"
 #include "base/re2_regex.h"
 
 #include <stdlib.h>
@@ -84,13 +85,6 @@ struct filter {
 	uint64_t work_max;         /* of the pattern, for the ids so far */
 };
 
-static int producer_id_order(const void *a, const void *b)
-{
-	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 static bool passes(struct filter *f, const struct txn *t)
 {
 	const struct list_transactions_request *r = f->request;
@@ -99,7 +93,7 @@ static bool passes(struct filter *f, const struct txn *t)
 		return false;
 	if (f->producer_ids &&
 	    !bsearch(&t->now.producer_id, f->producer_ids, (size_t)r->producer_id_filters_count,
-		     sizeof(*f->producer_ids), producer_id_order))
+		     sizeof(*f->producer_ids), int64_order))
 		return false;
 	if (r->duration_filter >= 0 && f->now_ms - t->now.started_ms <= r->duration_filter)
 		return false;
@@ -124,7 +118,7 @@ static enum kafka_error filter_init(struct filter *f, struct arena *arena)
 
 		f->producer_ids =
 			arena_memdup(arena, r->producer_id_filters, count * sizeof(int64_t));
-		qsort(f->producer_ids, count, sizeof(int64_t), producer_id_order);
+		qsort(f->producer_ids, count, sizeof(int64_t), int64_order);
 	}
 	f->work_max = PATTERN_WORK_MAX;
 	if (str_is_null(r->transactional_id_pattern) || r->transactional_id_pattern.len == 0)

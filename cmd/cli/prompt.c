@@ -4,6 +4,7 @@
 
 #include "base/lazy.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/utf8_locale.h"
 
 #include <errno.h>
@@ -601,17 +602,12 @@ void prompt_offer(struct prompt_words *words, struct str word)
 	words->items[words->count++] = xstrndup(word.data, word.len);
 }
 
-static int words_compare(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 /* Sorted, each once. */
 static void words_sort(struct prompt_words *words)
 {
 	size_t kept = 1;
 
-	qsort(words->items + 1, words->count - 1, sizeof(*words->items), words_compare);
+	qsort(words->items + 1, words->count - 1, sizeof(*words->items), text_order);
 	for (size_t i = 1; i < words->count; i++) {
 		if (kept > 1 && strcmp(words->items[kept - 1], words->items[i]) == 0)
 			free(words->items[i]);

@@ -11,6 +11,7 @@
 #include "cmd/lab/lesson_int.h"
 #include "cmd/lab/secure.h"
 
+#include "base/order.h"
 #include "base/text_file.h"
 #include "client/acls.h"
 #include "client/admin.h"
@@ -54,11 +55,6 @@ static int copy_save(const struct lab *lab, const struct props *assignments, str
 	return rc;
 }
 
-static int name_order(const void *left, const void *right)
-{
-	return strcmp(*(const char *const *)left, *(const char *const *)right);
-}
-
 struct class_names class_assigned_names(const struct lab *lab)
 {
 	struct class_names names = {0};
@@ -69,7 +65,7 @@ struct class_names class_assigned_names(const struct lab *lab)
 	for (size_t i = 0; i < assignments.count; i++)
 		names.items[names.count++] = arena_strdup(lab->arena, assignments.items[i].key);
 	props_fini(&assignments);
-	qsort((void *)names.items, names.count, sizeof(*names.items), name_order);
+	qsort((void *)names.items, names.count, sizeof(*names.items), text_order);
 	return names;
 }
 

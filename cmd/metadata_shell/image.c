@@ -1,6 +1,7 @@
 #include "cmd/metadata_shell/shell_int.h"
 
 #include "base/mem.h"
+#include "base/order.h"
 #include "metadata/delta.h"
 #include "metadata/snapshot.h"
 #include "wire/segment_file.h"
@@ -107,11 +108,6 @@ struct listing {
 	size_t count, cap;
 };
 
-static int name_order(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static int list_directory(struct listing *l, const char *path, struct err *err)
 {
 	DIR *dir = opendir(path);
@@ -134,7 +130,7 @@ static int list_directory(struct listing *l, const char *path, struct err *err)
 	}
 	closedir(dir);
 	if (l->count > 0)
-		qsort(l->segments, l->count, sizeof(*l->segments), name_order);
+		qsort(l->segments, l->count, sizeof(*l->segments), text_order);
 	else if (l->snapshot.end_offset < 0)
 		return err_set(err, E_NOT_FOUND, "%s: holds no metadata log", path);
 	return 0;

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "client/admin.h"
 #include "client/producer.h"
 #include "client/topics.h"
@@ -277,13 +278,6 @@ static int record_measure(struct measuring *m, int64_t index, struct err *err)
 
 /* ---- The result ------------------------------------------------------------------------------ */
 
-static int us_cmp(const void *a, const void *b)
-{
-	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 static void latency_print(struct measuring *m)
 {
 	static const double parts[] = {0.5, 0.99, 0.999};
@@ -294,7 +288,7 @@ static void latency_print(struct measuring *m)
 
 	for (int64_t i = 0; i < count; i++)
 		total_us += (double)m->latencies_us[i];
-	qsort(m->latencies_us, (size_t)count, sizeof(*m->latencies_us), us_cmp);
+	qsort(m->latencies_us, (size_t)count, sizeof(*m->latencies_us), int64_order);
 	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
 		values[i] = m->latencies_us[(int64_t)((double)count * parts[i])];
 	if (!m->is_json) {

@@ -1,5 +1,6 @@
 #include "cluster/ids.h"
 
+#include "base/order.h"
 #include "base/text_list.h"
 
 #include <stdlib.h>
@@ -57,17 +58,10 @@ void ids_remove(struct ids *ids, int32_t id)
 	ids->count--;
 }
 
-static int id_cmp(const void *a, const void *b)
-{
-	int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-
-	return x < y ? -1 : x > y;
-}
-
 void ids_sort(struct ids ids)
 {
 	if (ids.count > 1)
-		qsort(ids.items, (size_t)ids.count, sizeof(*ids.items), id_cmp);
+		qsort(ids.items, (size_t)ids.count, sizeof(*ids.items), int32_order);
 }
 
 struct ids ids_without(struct arena *arena, struct ids a, struct ids b)

@@ -1,6 +1,7 @@
 #include "format/place.h"
 
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/units.h"
 
 #include <ctype.h>
@@ -124,13 +125,6 @@ const char *place_explain_empty(struct place from, struct place until, int64_t n
 	    (from.kind == until.kind && !is_ordered))
 		return "the range is empty: --until is exclusive, and must lie after --offset";
 	return NULL;
-}
-
-static int int32_order(const void *a, const void *b)
-{
-	int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-
-	return (x > y) - (x < y);
 }
 
 int place_parse_partitions(const char *text, int32_t **out, size_t *count, struct err *err)

@@ -3,6 +3,7 @@
 
 #include "base/env.h"
 #include "base/near.h"
+#include "base/order.h"
 #include "base/props.h"
 
 #include <dirent.h>
@@ -114,11 +115,6 @@ bool lab_exists(const struct lab *lab)
 	return access(lab_path(lab, STATE_FILE), F_OK) == 0;
 }
 
-static int name_compare(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 void lab_every(struct arena *arena, void (*each)(void *ctx, struct lab *lab), void *ctx)
 {
 	const char *home = lab_home(arena), **names = NULL;
@@ -142,7 +138,7 @@ void lab_every(struct arena *arena, void (*each)(void *ctx, struct lab *lab), vo
 	if (d)
 		closedir(d);
 	if (count > 0)
-		qsort(names, count, sizeof(*names), name_compare);
+		qsort(names, count, sizeof(*names), text_order);
 	for (size_t i = 0; i < count; i++) {
 		struct lab lab = {.arena = arena,
 				  .name = names[i],

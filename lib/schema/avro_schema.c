@@ -1,5 +1,6 @@
 /* Parses the JSON of an Avro schema into a graph of types. */
 #include "base/mem.h"
+#include "base/order.h"
 #include "schema/avro.h"
 #include "schema/avro_number.h"
 
@@ -182,11 +183,6 @@ static struct avro_type *type_reference(struct place at, const char *word)
 	return name_declare(at.schema, full);
 }
 
-static int name_order(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static int type_union(struct place at, const struct json_node *json, struct avro_type **out,
 		      struct err *err)
 {
@@ -205,7 +201,7 @@ static int type_union(struct place at, const struct json_node *json, struct avro
 		names[t->count] = branch->name;
 		t->branches[t->count++] = branch;
 	}
-	qsort(names, t->count, sizeof(*names), name_order);
+	qsort(names, t->count, sizeof(*names), text_order);
 	for (size_t i = 1; i < t->count; i++) {
 		if (strcmp(names[i - 1], names[i]) == 0)
 			return err_set(err, E_INVALID, "a union has %s twice", names[i]);

@@ -2,6 +2,7 @@
 #include "tiered/tiered_int.h"
 
 #include "base/mem.h"
+#include "base/order.h"
 
 /* Collects an array from one level of keys. */
 struct listing {
@@ -87,11 +88,6 @@ static int partition_found(void *ctx, const char *key, const struct object_info 
 	return 0;
 }
 
-static int partition_order(const void *a, const void *b)
-{
-	return *(const int32_t *)a - *(const int32_t *)b;
-}
-
 int tiered_list_partitions(struct tiered_store *store, const struct tiered_topic *topic,
 			   struct arena *arena, int32_t **out, size_t *count,
 			   const struct object_watch *watch, struct err *err)
@@ -103,7 +99,7 @@ int tiered_list_partitions(struct tiered_store *store, const struct tiered_topic
 			     err);
 
 	*out = listing_finish(&l, count);
-	qsort(*out, *count, sizeof(**out), partition_order);
+	qsort(*out, *count, sizeof(**out), int32_order);
 	return rc;
 }
 

@@ -1,12 +1,8 @@
 /* The requests for contexts, and the search for a subject through them. */
+#include "base/order.h"
 #include "cmd/registry/server/api_int.h"
 
 #include <stdlib.h>
-
-static int context_order(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
 
 const char **api_other_contexts(struct api_call *call)
 {
@@ -17,7 +13,7 @@ const char **api_other_contexts(struct api_call *call)
 
 	for (void *it = json_object_iter(contexts); it; it = json_object_iter_next(contexts, it))
 		prefixes[count++] = json_object_iter_key(it);
-	qsort(prefixes, count, sizeof(*prefixes), context_order);
+	qsort(prefixes, count, sizeof(*prefixes), text_order);
 	return prefixes;
 }
 

@@ -1,5 +1,6 @@
 /* Avro's schema resolution rules. */
 #include "cmd/registry/server/compat.h"
+#include "base/order.h"
 #include "schema/avro.h"
 
 #include <stdlib.h>
@@ -39,11 +40,6 @@ static bool name_reads(struct compat *c, const struct avro_type *r, const struct
 			   r->name, w->name);
 }
 
-static int symbol_order(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static bool enum_reads(struct compat *c, const struct avro_type *r, const struct avro_type *w)
 {
 	const char **symbols;
@@ -53,9 +49,9 @@ static bool enum_reads(struct compat *c, const struct avro_type *r, const struct
 	if (!compat_spend(c, r->count + w->count))
 		return false;
 	symbols = arena_memdup(&c->arena, r->symbols, (r->count + 1) * sizeof(*symbols));
-	qsort(symbols, r->count, sizeof(*symbols), symbol_order);
+	qsort(symbols, r->count, sizeof(*symbols), text_order);
 	for (size_t i = 0; i < w->count; i++)
-		if (!bsearch(&w->symbols[i], symbols, r->count, sizeof(*symbols), symbol_order))
+		if (!bsearch(&w->symbols[i], symbols, r->count, sizeof(*symbols), text_order))
 			return compat_fail(c, NULL,
 					   "the reader's enum %s lacks the symbol %s and has no "
 					   "default",

@@ -1,14 +1,10 @@
 #include "cmd/registry/server/metadata.h"
 
 #include "base/mem.h"
+#include "base/order.h"
 
 #include <float.h>
 #include <stdlib.h>
-
-static int key_order(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
 
 /* Takes an object, and gives one with the same members in the order of their keys. */
 static json_t *object_sort(json_t *object)
@@ -19,7 +15,7 @@ static json_t *object_sort(json_t *object)
 
 	for (void *it = json_object_iter(object); it; it = json_object_iter_next(object, it))
 		keys[count++] = json_object_iter_key(it);
-	qsort(keys, count, sizeof(*keys), key_order);
+	qsort(keys, count, sizeof(*keys), text_order);
 	for (size_t i = 0; i < count; i++)
 		json_object_set(sorted, keys[i], json_object_get(object, keys[i]));
 	free(keys);

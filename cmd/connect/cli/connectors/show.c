@@ -1,6 +1,7 @@
 /* The read-only subcommands. */
 #include "cmd/connect/cli/connectors/connectors_int.h"
 
+#include "base/order.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -8,11 +9,6 @@
 #include <stdlib.h>
 
 #define COMPLETE_TIMEOUT_MS 3000 /* four round trips of 600 ms for HTTPS */
-
-static int name_order(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
 
 /* The sorted names of all connectors. */
 static int names_fetch(struct rest_session *s, const char ***names, size_t *count)
@@ -31,7 +27,7 @@ static int names_fetch(struct rest_session *s, const char ***names, size_t *coun
 	}
 	if (rc < 0 || !json_is_array(s->response))
 		return err_set(&s->err, E_MALFORMED, "the response is not a list of connectors");
-	qsort(*names, *count, sizeof(**names), name_order);
+	qsort(*names, *count, sizeof(**names), text_order);
 	return 0;
 }
 
