@@ -6,6 +6,7 @@
 
 #include "base/text_file.h"
 #include "base/text_list.h"
+#include "base/topic_partition.h"
 #include "client/client.h"
 #include "json/load.h"
 #include "output/json_out.h"
@@ -134,13 +135,7 @@ struct election {
 
 /* ---- What is to be elected ---------------------------------------------------------------- */
 
-static int item_cmp(const void *a, const void *b)
-{
-	const struct elect_item *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
-
-	return order ? order : x->partition < y->partition ? -1 : x->partition > y->partition;
-}
+ASSERT_TOPIC_PARTITION(struct elect_item);
 
 static int file_items(struct election *e, const json_t *json, struct err *err)
 {
@@ -170,9 +165,9 @@ static int file_items(struct election *e, const json_t *json, struct err *err)
 		e->items[i].topic = str_of(arena_strdup(&e->run->arena, json_string_value(topic)));
 		e->items[i].partition = (int32_t)json_integer_value(partition);
 	}
-	qsort(e->items, e->count, sizeof(*e->items), item_cmp);
+	qsort(e->items, e->count, sizeof(*e->items), topic_partition_order);
 	for (size_t i = 1; i < e->count; i++) {
-		if (item_cmp(&e->items[i - 1], &e->items[i]) == 0)
+		if (topic_partition_order(&e->items[i - 1], &e->items[i]) == 0)
 			return err_set(err, E_INVALID,
 				       "Replica election data contains duplicate partitions: "
 				       "[%.*s-%d]",

@@ -1,6 +1,7 @@
 #include "share/persister.h"
 
 #include "base/mem.h"
+#include "base/topic_partition.h"
 #include "control_plane/control.h"
 #include "coordinator/coordinator.h"
 #include "metadata/image.h"
@@ -119,13 +120,7 @@ struct results {
 	size_t count, cap;
 };
 
-static int result_order(const void *a, const void *b)
-{
-	const struct result *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
-
-	return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+ASSERT_TOPIC_PARTITION(struct result);
 
 static void results_add(struct results *r, struct result result)
 {
@@ -136,7 +131,7 @@ static void results_add(struct results *r, struct result result)
 static void results_sort(struct results *r)
 {
 	if (r->count > 1)
-		qsort(r->items, r->count, sizeof(*r->items), result_order);
+		qsort(r->items, r->count, sizeof(*r->items), topic_partition_order);
 }
 
 /* NULL: the response does not have the partition. */
@@ -144,7 +139,8 @@ static const void *results_find(const struct results *r, struct str topic, int32
 {
 	const struct result key = {.topic = topic, .partition = partition};
 	const struct result *found =
-		r->count ? bsearch(&key, r->items, r->count, sizeof(key), result_order) : NULL;
+		r->count ? bsearch(&key, r->items, r->count, sizeof(key), topic_partition_order)
+			 : NULL;
 
 	return found ? found->body : NULL;
 }

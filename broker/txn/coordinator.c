@@ -5,6 +5,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "base/topic_partition.h"
 #include "config/config.h"
 #include "metadata/image.h"
 
@@ -176,13 +177,7 @@ static int txn_replay(struct coordinator_partition *p, const struct coordinator_
 	return 0;
 }
 
-static int item_order(const void *a, const void *b)
-{
-	const struct txn_partition_item *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
-
-	return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+ASSERT_TOPIC_PARTITION(struct txn_partition_item);
 
 /* Sets the union of the transaction's partitions and `items`. */
 static void value_set_partitions(struct transaction_log_value *value, const struct txn *t,
@@ -203,12 +198,12 @@ static void value_set_partitions(struct transaction_log_value *value, const stru
 	for (size_t i = 0; i < item_count; i++)
 		all[count++] = items[i];
 	if (count > 1)
-		qsort(all, count, sizeof(*all), item_order);
+		qsort(all, count, sizeof(*all), topic_partition_order);
 	value->transaction_partitions =
 		arena_array(arena, count + 1, sizeof(*value->transaction_partitions));
 	value->transaction_partitions_count = 0;
 	for (size_t i = 0; i < count; i++) {
-		if (i > 0 && item_order(&all[i], &all[i - 1]) == 0)
+		if (i > 0 && topic_partition_order(&all[i], &all[i - 1]) == 0)
 			continue;
 		if (!topic || !str_eq(topic->topic, all[i].topic)) {
 			topic = &value->transaction_partitions

@@ -2,6 +2,7 @@
 #include "cmd/topics/topics_int.h"
 
 #include "base/mem.h"
+#include "base/topic_partition.h"
 #include "client/admin_log_dirs.h"
 #include "monitor/snapshot.h"
 #include "output/print.h"
@@ -24,13 +25,7 @@ struct topic_sizes {
 	size_t count, cap;
 };
 
-static int size_cmp(const void *a, const void *b)
-{
-	const struct topic_size *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
-
-	return order ? order : x->partition < y->partition ? -1 : x->partition > y->partition;
-}
+ASSERT_TOPIC_PARTITION(struct topic_size);
 
 static void sizes_omit(struct topics *t, int32_t broker, const char *why)
 {
@@ -74,11 +69,11 @@ static void sizes_merge(struct topic_sizes *s)
 	size_t kept = 0;
 
 	if (s->count > 0)
-		qsort(s->items, s->count, sizeof(*s->items), size_cmp);
+		qsort(s->items, s->count, sizeof(*s->items), topic_partition_order);
 	for (size_t i = 0; i < s->count; i++) {
 		struct topic_size *last = kept > 0 ? &s->items[kept - 1] : NULL;
 
-		if (!last || size_cmp(last, &s->items[i]) != 0) {
+		if (!last || topic_partition_order(last, &s->items[i]) != 0) {
 			s->items[kept++] = s->items[i];
 			continue;
 		}
@@ -138,7 +133,8 @@ static const struct topic_size *sizes_find(const struct topic_sizes *s, struct s
 {
 	const struct topic_size key = {.topic = topic, .partition = partition};
 
-	return s->count > 0 ? bsearch(&key, s->items, s->count, sizeof(key), size_cmp) : NULL;
+	return s->count > 0 ? bsearch(&key, s->items, s->count, sizeof(key), topic_partition_order)
+			    : NULL;
 }
 
 struct tiers topics_tiers_of(const struct topic_sizes *s, struct str topic, int32_t partition)

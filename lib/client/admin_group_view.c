@@ -1,5 +1,6 @@
 #include "client/admin_group_view.h"
 
+#include "base/topic_partition.h"
 #include "client/offsets.h"
 
 #include <stdlib.h>
@@ -56,18 +57,12 @@ static void assignment_add(struct arena *a, struct assignment_list *to, struct s
 	}
 }
 
-static int assignment_order(const void *a, const void *b)
-{
-	const struct group_assignment *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
-
-	return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+ASSERT_TOPIC_PARTITION(struct group_assignment);
 
 static void assignment_sort(struct assignment_list *list)
 {
 	if (list->count > 0)
-		qsort(list->items, list->count, sizeof(*list->items), assignment_order);
+		qsort(list->items, list->count, sizeof(*list->items), topic_partition_order);
 }
 
 static void member_assign(struct group_member *m, struct assignment_list current,
@@ -352,13 +347,7 @@ void group_view_set_description(struct group_view *view, struct arena *a, const 
 
 /* ---- Offsets ------------------------------------------------------------------------------ */
 
-static int offset_order(const void *a, const void *b)
-{
-	const struct position *x = a, *y = b;
-
-	return assignment_order(&(struct group_assignment){x->topic, x->partition},
-				&(struct group_assignment){y->topic, y->partition});
-}
+ASSERT_TOPIC_PARTITION(struct position);
 
 static void committed_read(struct arena *a, const struct offset_fetch_response_group *from,
 			   struct group_view *view)
@@ -368,7 +357,7 @@ static void committed_read(struct arena *a, const struct offset_fetch_response_g
 	for (size_t i = 0; i < count; i++)
 		if (view->offsets[i].offset >= 0 || view->offsets[i].error)
 			view->offsets[view->offset_count++] = view->offsets[i];
-	qsort(view->offsets, view->offset_count, sizeof(*view->offsets), offset_order);
+	qsort(view->offsets, view->offset_count, sizeof(*view->offsets), topic_partition_order);
 }
 
 static void share_offsets_read(struct arena *a,
@@ -401,7 +390,7 @@ static void share_offsets_read(struct arena *a,
 			to->lag = MAX(p->lag, (int64_t)-1);
 		}
 	}
-	qsort(all, view->offset_count, sizeof(*all), offset_order);
+	qsort(all, view->offset_count, sizeof(*all), topic_partition_order);
 	view->offsets = arena_array(a, max, sizeof(*view->offsets));
 	view->share_lags = arena_array(a, max, sizeof(*view->share_lags));
 	for (size_t i = 0; i < view->offset_count; i++) {
@@ -426,7 +415,7 @@ const struct position *group_view_offset(const struct group_view *view, struct s
 
 	if (view->offset_count == 0)
 		return NULL;
-	return bsearch(&key, view->offsets, view->offset_count, sizeof(key), offset_order);
+	return bsearch(&key, view->offsets, view->offset_count, sizeof(key), topic_partition_order);
 }
 
 int64_t group_view_share_lag(const struct group_view *view, const struct position *offset)

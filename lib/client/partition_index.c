@@ -1,3 +1,4 @@
+#include "base/topic_partition.h"
 #include "client/partition_index.h"
 
 #include <stdlib.h>
@@ -8,13 +9,7 @@ struct partition_entry {
 	const void *item;
 };
 
-static int partition_entry_cmp(const void *a, const void *b)
-{
-	const struct partition_entry *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
-
-	return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+ASSERT_TOPIC_PARTITION(struct partition_entry);
 
 void partition_index_add(struct partition_index *x, struct str topic, int32_t partition,
 			 const void *item)
@@ -34,7 +29,7 @@ void partition_index_add(struct partition_index *x, struct str topic, int32_t pa
 void partition_index_sort(struct partition_index *x)
 {
 	if (x->count > 1)
-		qsort(x->entries, x->count, sizeof(*x->entries), partition_entry_cmp);
+		qsort(x->entries, x->count, sizeof(*x->entries), topic_partition_order);
 }
 
 const void *partition_index_find(const struct partition_index *x, struct str topic,
@@ -44,7 +39,7 @@ const void *partition_index_find(const struct partition_index *x, struct str top
 
 	if (x->count == 0)
 		return NULL;
-	found = bsearch(&key, x->entries, x->count, sizeof(key), partition_entry_cmp);
+	found = bsearch(&key, x->entries, x->count, sizeof(key), topic_partition_order);
 	return found ? found->item : NULL;
 }
 

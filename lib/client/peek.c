@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/topic_partition.h"
 #include "wire/old_batch.h"
 
 #include <stdlib.h>
@@ -220,14 +221,7 @@ static int compare_numbers(int64_t a, int64_t b)
 	return (a > b) - (a < b);
 }
 
-static int partition_order(const void *left, const void *right)
-{
-	const struct peek_target *a = *(struct peek_target *const *)left;
-	const struct peek_target *b = *(struct peek_target *const *)right;
-	int order = str_cmp(a->topic, b->topic);
-
-	return order ? order : compare_numbers(a->partition, b->partition);
-}
+ASSERT_TOPIC_PARTITION(struct peek_target);
 
 static void request_take(const struct peek_request *q, const struct fetch_response *r)
 {
@@ -242,7 +236,7 @@ static void request_take(const struct peek_request *q, const struct fetch_respon
 
 			struct peek_target **found =
 				bsearch(&wanted, q->targets, q->count, sizeof(struct peek_target *),
-					partition_order);
+					topic_partition_pointer_order);
 
 			if (found && (*found)->state == PEEK_PENDING)
 				target_take(q->peek, *found, &topic->partitions[n]);
@@ -346,7 +340,7 @@ static int offset_order(const void *left, const void *right)
 {
 	const struct peek_target *a = *(struct peek_target *const *)left;
 	const struct peek_target *b = *(struct peek_target *const *)right;
-	int order = partition_order(left, right);
+	int order = topic_partition_pointer_order(left, right);
 
 	return order ? order : compare_numbers(a->offset, b->offset);
 }
@@ -360,7 +354,7 @@ static int request_order(const void *left, const void *right)
 		return compare_numbers(a->leader, b->leader);
 	if (a->layer != b->layer)
 		return compare_numbers(a->layer, b->layer);
-	return partition_order(left, right);
+	return topic_partition_pointer_order(left, right);
 }
 
 static void peek_send_shared(struct peek *p, struct peek_target **targets, size_t count)
@@ -441,7 +435,7 @@ static void peek_prepare(struct peek *p)
 		struct peek_target *t = sorted[i];
 		const struct peek_target *before = sorted[i - 1];
 
-		if (partition_order(&sorted[i], &sorted[i - 1]) != 0)
+		if (topic_partition_pointer_order(&sorted[i], &sorted[i - 1]) != 0)
 			continue;
 		t->layer = before->layer + (t->offset != before->offset);
 		if (t->offset == before->offset) {

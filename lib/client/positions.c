@@ -1,3 +1,4 @@
+#include "base/topic_partition.h"
 #include "client/positions.h"
 
 #include <stdlib.h>
@@ -44,19 +45,7 @@ int32_t positions_by_topic(struct arena *arena, const struct position *positions
 	return topic_count;
 }
 
-static int position_cmp(const struct position *p, struct str topic, int32_t partition)
-{
-	int order = str_cmp(p->topic, topic);
-
-	return order ? order : (p->partition > partition) - (p->partition < partition);
-}
-
-static int position_order(const void *left, const void *right)
-{
-	const struct position *b = *(struct position *const *)right;
-
-	return position_cmp(*(struct position *const *)left, b->topic, b->partition);
-}
+ASSERT_TOPIC_PARTITION(struct position);
 
 struct position_index positions_index(struct arena *arena, struct position *positions, size_t count)
 {
@@ -64,24 +53,25 @@ struct position_index positions_index(struct arena *arena, struct position *posi
 
 	for (size_t i = 0; i < count; i++)
 		sorted[i] = &positions[i];
-	qsort(sorted, count, sizeof(struct position *), position_order);
+	qsort(sorted, count, sizeof(struct position *), topic_partition_pointer_order);
 	return (struct position_index){sorted, count};
 }
 
 size_t positions_find(const struct position_index *index, struct str topic, int32_t partition,
 		      struct position ***out)
 {
+	const struct topic_partition key = {topic, partition};
 	size_t low = 0, high = index->count;
 
 	while (low < high) {
 		size_t middle = (low + high) / 2;
 
-		if (position_cmp(index->sorted[middle], topic, partition) < 0)
+		if (topic_partition_order(index->sorted[middle], &key) < 0)
 			low = middle + 1;
 		else
 			high = middle;
 	}
-	while (high < index->count && position_cmp(index->sorted[high], topic, partition) == 0)
+	while (high < index->count && topic_partition_order(index->sorted[high], &key) == 0)
 		high++;
 	*out = &index->sorted[low];
 	return high - low;

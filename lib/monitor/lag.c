@@ -1,6 +1,7 @@
 #include "monitor/lag.h"
 
 #include "base/mem.h"
+#include "base/topic_partition.h"
 #include "client/admin_group_view.h"
 #include "output/json_out.h"
 
@@ -8,13 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static int lag_partition_order(const void *a, const void *b)
-{
-	const struct position *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
-
-	return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+ASSERT_TOPIC_PARTITION(struct position);
 
 size_t lag_partitions(const struct group_view *view, lag_partition_count_fn partition_count,
 		      void *ctx, struct arena *a, struct position **out)
@@ -47,9 +42,9 @@ size_t lag_partitions(const struct group_view *view, lag_partition_count_fn part
 								 .partition = at->partition};
 		}
 	}
-	qsort(all, count, sizeof(*all), lag_partition_order);
+	qsort(all, count, sizeof(*all), topic_partition_order);
 	for (size_t i = 0; i < count; i++)
-		if (kept == 0 || lag_partition_order(&all[kept - 1], &all[i]) != 0)
+		if (kept == 0 || topic_partition_order(&all[kept - 1], &all[i]) != 0)
 			all[kept++] = (struct position){.topic = all[i].topic,
 							.partition = all[i].partition};
 	*out = all;

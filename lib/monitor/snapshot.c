@@ -1,6 +1,7 @@
 #include "monitor/snapshot.h"
 
 #include "base/mem.h"
+#include "base/topic_partition.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -37,13 +38,7 @@ static int broker_cmp(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
-static int group_partition_cmp(const void *a, const void *b)
-{
-	const struct top_group_partition *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
-
-	return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+ASSERT_TOPIC_PARTITION(struct top_group_partition);
 
 /* qsort and bsearch want an array, also when it is empty. */
 static void sort_items(void *items, int32_t count, size_t size,
@@ -97,7 +92,8 @@ struct top_group_partition *group_partition(const struct top_group *g, struct st
 {
 	struct top_group_partition key = {.topic = topic, .partition = partition};
 
-	return find_item(&key, g->partitions, g->partition_count, sizeof(key), group_partition_cmp);
+	return find_item(&key, g->partitions, g->partition_count, sizeof(key),
+			 topic_partition_order);
 }
 
 bool top_group_has_type(const struct top_group *g, const char *type)
@@ -453,7 +449,8 @@ static void group_settle(struct snapshot *now, struct top_group *g, const struct
 	g->lag.has_unknown = g->partition_count == 0 && !group_shows_partitions(g);
 	g->age = (struct age){.has_unknown = g->lag.has_unknown};
 	g->read_rate = g->lag_rate = NAN;
-	sort_items(g->partitions, g->partition_count, sizeof(*g->partitions), group_partition_cmp);
+	sort_items(g->partitions, g->partition_count, sizeof(*g->partitions),
+		   topic_partition_order);
 	for (int32_t i = 0; i < g->partition_count; i++) {
 		struct top_group_partition *p = &g->partitions[i];
 

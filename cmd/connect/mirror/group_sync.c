@@ -3,6 +3,7 @@
  * A group's offset is advanced. It is rewound only if it still equals the offset that this task
  * committed: otherwise the group has consumed on the target. The coordinator rejects the commit
  * while a group has members, so those need no check. */
+#include "base/topic_partition.h"
 #include "client/admin.h"
 #include "client/positions.h"
 #include "cmd/connect/mirror/checkpoint.h"
@@ -24,13 +25,7 @@ struct group_sync {
 	struct err error; /* the first one that fails the sync */
 };
 
-static int partition_order(const void *a, const void *b)
-{
-	const struct position *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
-
-	return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+ASSERT_TOPIC_PARTITION(struct position);
 
 static int group_sync_list_starts(struct group_sync *s, size_t group_count, struct arena *arena,
 				  struct err *err)
@@ -47,9 +42,9 @@ static int group_sync_list_starts(struct group_sync *s, size_t group_count, stru
 			all[total++] = (struct position){.topic = g->offsets[i].topic,
 							 .partition = g->offsets[i].partition,
 							 .offset = OFFSET_BEGINNING};
-	qsort(all, total, sizeof(*all), partition_order);
+	qsort(all, total, sizeof(*all), topic_partition_order);
 	for (size_t i = 0; i < total; i++)
-		if (count == 0 || partition_order(&all[count - 1], &all[i]) != 0)
+		if (count == 0 || topic_partition_order(&all[count - 1], &all[i]) != 0)
 			all[count++] = all[i];
 	s->starts = positions_index(arena, all, count);
 	return admin_offsets(s->target, all, count, false, NULL, err);
