@@ -14,7 +14,7 @@
 #include "client/rights.h"
 #include "output/print.h"
 #include "transfer/conflict.h"
-#include "transfer/survey.h"
+#include "transfer/target_facts.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -155,7 +155,7 @@ static int configs_keep_others(const struct configuring *c, size_t index,
 					    "min.compaction.lag.ms", "delete.retention.ms"};
 	const struct restore *r = c->restore;
 	struct topic_configs *wanted = &r->configs[index];
-	int rc = survey_extra_partitions(r->job.transfer, restore_transfer_topic(r, index), err);
+	int rc = target_extra_partitions(r->job.transfer, restore_transfer_topic(r, index), err);
 
 	for (size_t i = 0; rc > 0 && i < ARRAY_LEN(names); i++) {
 		struct transfer_config *ours = topic_configs_find(wanted, str_of(names[i]));

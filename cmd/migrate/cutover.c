@@ -27,19 +27,19 @@ void cutover_report(struct migrate *m, bool is_error, const char *fmt, ...)
 
 /* ---- Offsets --------------------------------------------------------------------------------- */
 
-int cutover_survey(struct migrate *m, struct err *err)
+int cutover_inspect(struct migrate *m, struct err *err)
 {
 	struct transfer_topic *const *topics;
 	size_t count = transfer_topics(m->transfer, &topics);
-	struct survey *surveys = arena_array(&m->run->arena, count + 1, sizeof(*surveys));
-	int rc = survey_topics(m->transfer, surveys, err);
+	struct target_facts *facts = arena_array(&m->run->arena, count + 1, sizeof(*facts));
+	int rc = target_facts_collect(m->transfer, facts, err);
 
 	m->findings = arena_array(&m->run->arena, count + 1, sizeof(*m->findings));
 	for (size_t i = 0; i < count; i++) {
 		/* What has yet to be written is renumbered by the first marker on either side. */
-		surveys[i].is_renumbered |= transfer_has_pending(topics[i]);
-		m->findings[i].survey = surveys[i];
-		m->is_renumbered |= surveys[i].is_renumbered;
+		facts[i].is_renumbered |= transfer_has_pending(topics[i]);
+		m->findings[i].facts = facts[i];
+		m->is_renumbered |= facts[i].is_renumbered;
 	}
 	return rc;
 }
@@ -76,7 +76,7 @@ static bool config_must_agree(const struct migrate *m, const struct config_pair 
 	/* A target with too few replicas cannot have the source's value. */
 	if (str_is(name, "min.insync.replicas"))
 		return topic_configs_limit(pair->source, "min.insync.replicas") <=
-		       survey_replica_limit(m->transfer, pair->topic);
+		       target_replica_limit(m->transfer, pair->topic);
 	if (!str_is(name, "cleanup.policy"))
 		return topic_config_is_preserved(name) || str_is(name, TIMESTAMP_TYPE);
 	/* Its words may be in either order. */
@@ -186,7 +186,7 @@ static int cutover_check_members(struct migrate *m, struct err *err)
 
 int cutover_check(struct migrate *m, struct err *err)
 {
-	int rc = cutover_survey(m, err);
+	int rc = cutover_inspect(m, err);
 
 	if (rc == 0)
 		rc = transfer_visit_configs(m->transfer, m, cutover_visit_configs, err);

@@ -252,7 +252,7 @@ static int migrate_complete(struct migrate *m, struct err *err)
 {
 	int rc = timestamps_restore(m, err);
 
-	return rc < 0 ? rc : cutover_survey(m, err);
+	return rc < 0 ? rc : cutover_inspect(m, err);
 }
 
 /* The steps after the records are copied. */
@@ -417,7 +417,7 @@ static int migrate_show(struct migrate *m, struct err *err)
 	int rc = transfer_move_groups(m->transfer, m->groups, m->group_count, err);
 
 	if (rc == 0)
-		rc = cutover_survey(m, err);
+		rc = cutover_inspect(m, err);
 	if (rc == 0)
 		rc = settings_run(m, SETTINGS_SHOW, err);
 	if (rc < 0)
@@ -433,7 +433,7 @@ static int migrate_prepare(void *ctx, struct err *err)
 	/* A run that follows has no end at which it could warn. */
 	if (rc < 0 || !m->args->follow)
 		return rc;
-	rc = cutover_survey(m, err);
+	rc = cutover_inspect(m, err);
 	if (rc == 0)
 		report_hazards(m);
 	m->findings = NULL; /* the topics will change */

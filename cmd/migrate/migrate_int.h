@@ -16,7 +16,7 @@
 
 #include "format/topic_selection.h"
 #include "spec/spec.h"
-#include "transfer/survey.h"
+#include "transfer/target_facts.h"
 #include "transfer/verify.h"
 
 #define MIGRATE_CLIENT_ID "kavka-migrate"
@@ -37,7 +37,7 @@ struct config_difference {
 };
 
 struct topic_findings {
-	struct survey survey;
+	struct target_facts facts;
 	struct config_difference *configs; /* with --verify */
 };
 
@@ -106,7 +106,7 @@ MUST_USE int timestamps_restore(struct migrate *m, struct err *err);
 
 /* cutover.c */
 /* Sets m->findings, after the plan or a complete run. */
-MUST_USE int cutover_survey(struct migrate *m, struct err *err);
+MUST_USE int cutover_inspect(struct migrate *m, struct err *err);
 /* The same for --verify, with warnings about configs and consumers. */
 MUST_USE int cutover_check(struct migrate *m, struct err *err);
 /* Prints and counts a reason not to switch yet. */

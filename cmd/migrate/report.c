@@ -134,11 +134,11 @@ void report_hazards(struct migrate *m)
 	if (!m->findings)
 		return;
 	for (size_t i = 0; i < count; i++) {
-		const struct survey *survey = &m->findings[i].survey;
+		const struct target_facts *facts = &m->findings[i].facts;
 
-		if (survey->aborted_count > 0)
+		if (facts->aborted_count > 0)
 			names_add(m, &aborted, topics[i]->name);
-		if (survey->is_renumbered && fnmatch("*-changelog", topics[i]->name.data, 0) == 0)
+		if (facts->is_renumbered && fnmatch("*-changelog", topics[i]->name.data, 0) == 0)
 			names_add(m, &changelogs, topics[i]->name);
 		if (topics[i]->is_untiered)
 			names_add(m, &untiered, topics[i]->name);
@@ -172,9 +172,9 @@ static void findings_print_json(struct json_out *j, const struct transfer_topic 
 {
 	if (topic->is_untiered)
 		json_out_bool(j, "untiered", true);
-	if (findings->survey.aborted_count > 0)
-		json_out_int(j, "aborted", findings->survey.aborted_count);
-	if (findings->survey.is_renumbered)
+	if (findings->facts.aborted_count > 0)
+		json_out_int(j, "aborted", findings->facts.aborted_count);
+	if (findings->facts.is_renumbered)
 		json_out_bool(j, "renumbered", true);
 	if (!findings->configs)
 		return;

@@ -28,7 +28,7 @@ static int settings_scope(const struct migrate *m, struct spec_confinement *to, 
 	*to = (struct spec_confinement){0};
 	to->own = own = arena_array(arena, count, sizeof(*own));
 	for (size_t i = 0; i < count; i++)
-		if (survey_owns_target(topics[i]))
+		if (target_is_owned(topics[i]))
 			own[to->own_count++] = topics[i]->target_name;
 	to->related = related = arena_array(arena, source->topics_count, sizeof(*related));
 	for (int32_t i = 0; i < source->topics_count; i++)
@@ -173,7 +173,7 @@ bool settings_find_late_topics(struct migrate *m)
 	size_t known_count = m->late_count;
 
 	for (size_t i = 0; i < count; i++) {
-		if (topics[i]->owner || !survey_owns_target(topics[i]))
+		if (topics[i]->owner || !target_is_owned(topics[i]))
 			continue;
 		topics[i]->owner = m;
 		m->late_topics = xrealloc(m->late_topics, (m->late_count + 1) * sizeof(struct str));
@@ -309,7 +309,7 @@ int settings_update(struct migrate *m, struct err *err)
 	uint64_t hash = 0;
 
 	for (size_t i = 0; i < count; i++)
-		if (survey_owns_target(topics[i]))
+		if (target_is_owned(topics[i]))
 			hash += hash_bytes(topics[i]->name.data, topics[i]->name.len);
 	for (size_t i = 0; i < m->group_count; i++)
 		hash += hash_bytes(m->groups[i].name.data, m->groups[i].name.len);

@@ -21,7 +21,7 @@ static struct str rule_suspend(const struct config_pair *pair, const struct tran
 {
 	const char *value = topic_config_loading_value(config);
 
-	if (!value || !transfer_has_pending(pair->topic) || survey_has_producers(pair->topic))
+	if (!value || !transfer_has_pending(pair->topic) || target_has_producers(pair->topic))
 		return STR_NULL;
 
 	const struct transfer_config *source = topic_configs_find(pair->source, config->name);

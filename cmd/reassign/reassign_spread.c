@@ -1,6 +1,6 @@
-/* --balance, --replication-factor, --drain and --to: turns the options and a survey of the cluster
+/* --balance, --replication-factor, --drain and --to: turns the options and a layout of the cluster
  * into the planner's input, checks and shows the plan, and executes it. */
-#include "cmd/reassign/survey.h"
+#include "cmd/reassign/layout.h"
 
 #include "client/rights.h"
 #include "output/print.h"
@@ -17,7 +17,7 @@ struct broker_load {
 struct spread {
 	struct reassign *r;
 	const struct reassign_args *args;
-	struct survey survey;
+	struct layout layout;
 	struct planner_broker *brokers;
 	struct broker_load *before, *after; /* by broker */
 	int64_t copy_count, copy_bytes;     /* of the replicas that the plan adds */
@@ -30,10 +30,10 @@ struct spread {
 
 static int spread_racks(struct spread *s, struct err *err)
 {
-	const struct survey_broker *brokers = s->survey.brokers;
+	const struct layout_broker *brokers = s->layout.brokers;
 	int32_t with_rack = -1, without_rack = -1;
 
-	for (int32_t i = 0; i < s->survey.broker_count; i++) {
+	for (int32_t i = 0; i < s->layout.broker_count; i++) {
 		bool has_rack = !s->args->disable_rack_aware && !str_is_null(brokers[i].rack);
 
 		s->brokers[i].rack = i;
@@ -55,18 +55,18 @@ static int spread_racks(struct spread *s, struct err *err)
 static int spread_check_listed(const struct spread *s, struct ids listed, struct err *err)
 {
 	for (int32_t i = 0; i < listed.count; i++) {
-		int32_t index = survey_find(&s->survey, listed.items[i]);
+		int32_t index = layout_find(&s->layout, listed.items[i]);
 
 		if (index < 0) {
 			err_set(err, E_NOT_FOUND, "broker %d does not exist", listed.items[i]);
 			return ask_why_absent(s->r, listed.items[i], err);
 		}
-		if (s->survey.brokers[index].unusable)
+		if (s->layout.brokers[index].unusable)
 			return err_set(err,
 				       ids_have(s->r->live, listed.items[i]) ? E_INVALID
 									     : E_NOT_FOUND,
 				       "broker %d is %s and can take no replicas", listed.items[i],
-				       s->survey.brokers[index].unusable);
+				       s->layout.brokers[index].unusable);
 	}
 	return 0;
 }
@@ -75,10 +75,10 @@ static int spread_check_listed(const struct spread *s, struct ids listed, struct
 static int spread_check_unusable(const struct spread *s, struct err *err)
 {
 	struct text_list usable = text_list_of(s->r->arena, ",");
-	const struct survey_broker *found = NULL;
+	const struct layout_broker *found = NULL;
 
-	for (int32_t i = 0; i < s->survey.broker_count; i++) {
-		const struct survey_broker *broker = &s->survey.brokers[i];
+	for (int32_t i = 0; i < s->layout.broker_count; i++) {
+		const struct layout_broker *broker = &s->layout.brokers[i];
 
 		if (!broker->unusable)
 			text_list_add(&usable, "%d", broker->id);
@@ -108,14 +108,14 @@ static int spread_brokers(struct spread *s, struct err *err)
 		return rc;
 	/* No error: it may have been drained and stopped already. */
 	for (int32_t i = 0; args->drain && i < listed.count; i++)
-		if (survey_find(&s->survey, listed.items[i]) < 0)
+		if (layout_find(&s->layout, listed.items[i]) < 0)
 			output_note(s->r->run,
 				    "broker %d is not live and has no replicas; is its id correct?",
 				    listed.items[i]);
 	s->brokers =
-		arena_array(s->r->arena, (size_t)s->survey.broker_count + 1, sizeof(*s->brokers));
-	for (int32_t i = 0; i < s->survey.broker_count; i++) {
-		const struct survey_broker *broker = &s->survey.brokers[i];
+		arena_array(s->r->arena, (size_t)s->layout.broker_count + 1, sizeof(*s->brokers));
+	for (int32_t i = 0; i < s->layout.broker_count; i++) {
+		const struct layout_broker *broker = &s->layout.brokers[i];
 		bool is_wanted = !list || ids_have(listed, broker->id) != (args->drain != NULL);
 
 		s->brokers[i] = (struct planner_broker){
@@ -134,7 +134,7 @@ static struct ids spread_ids(const struct spread *s, struct ids indexes)
 	struct ids ids = {arena_array(s->r->arena, (size_t)indexes.count + 1, sizeof(int32_t)), 0};
 
 	for (int32_t i = 0; i < indexes.count; i++)
-		ids_add(&ids, s->survey.brokers[indexes.items[i]].id);
+		ids_add(&ids, s->layout.brokers[indexes.items[i]].id);
 	return ids;
 }
 
@@ -142,9 +142,9 @@ static void spread_factors(struct spread *s)
 {
 	const struct metadata_response_topic *noted = NULL;
 
-	for (size_t i = 0; s->args->factor && i < s->survey.partition_count; i++) {
-		const struct metadata_response_topic *topic = s->survey.partitions[i].topic;
-		struct planner_partition *planned = &s->survey.planned[i];
+	for (size_t i = 0; s->args->factor && i < s->layout.partition_count; i++) {
+		const struct metadata_response_topic *topic = s->layout.partitions[i].topic;
+		struct planner_partition *planned = &s->layout.planned[i];
 
 		if (s->args->factor >= planned->factor || !topic->is_internal ||
 		    s->args->topics.count) {
@@ -163,13 +163,13 @@ static void spread_factors(struct spread *s)
 static struct str *spread_lowered(const struct spread *s, size_t *count)
 {
 	struct str *names = arena_array(
-		s->r->arena, (size_t)s->survey.metadata.response->topics_count + 1, sizeof(*names));
+		s->r->arena, (size_t)s->layout.metadata.response->topics_count + 1, sizeof(*names));
 
 	*count = 0;
-	for (size_t i = 0; i < s->survey.partition_count; i++) {
-		struct str name = s->survey.partitions[i].topic->name;
+	for (size_t i = 0; i < s->layout.partition_count; i++) {
+		struct str name = s->layout.partitions[i].topic->name;
 
-		if (s->survey.planned[i].factor < s->survey.planned[i].replicas.count &&
+		if (s->layout.planned[i].factor < s->layout.planned[i].replicas.count &&
 		    (*count == 0 || !str_eq(names[*count - 1], name)))
 			names[(*count)++] = name;
 	}
@@ -180,12 +180,12 @@ static struct str *spread_lowered(const struct spread *s, size_t *count)
  * replica and delete those that work. */
 static int spread_check_silent(const struct spread *s, struct err *err)
 {
-	for (size_t i = 0; i < s->survey.partition_count; i++) {
-		const struct planner_partition *planned = &s->survey.planned[i];
+	for (size_t i = 0; i < s->layout.partition_count; i++) {
+		const struct planner_partition *planned = &s->layout.planned[i];
 		struct ids replicas = planned->replicas;
 
 		for (int32_t n = 0; planned->factor < replicas.count && n < replicas.count; n++) {
-			const struct survey_broker *broker = &s->survey.brokers[replicas.items[n]];
+			const struct layout_broker *broker = &s->layout.brokers[replicas.items[n]];
 
 			if (broker->is_silent && !ids_have(planned->lagging, replicas.items[n]))
 				return err_set(err, E_INVALID,
@@ -229,7 +229,7 @@ static int spread_check_min_isr(const struct spread *s, struct err *err)
 static bool spread_is_misplaced(const struct spread *s, const struct metadata_response_partition *p)
 {
 	for (int32_t i = 0; i < p->replica_nodes_count; i++) {
-		int32_t index = survey_find(&s->survey, p->replica_nodes[i]);
+		int32_t index = layout_find(&s->layout, p->replica_nodes[i]);
 
 		if (index >= 0 && s->brokers[index].is_drained)
 			return true;
@@ -240,8 +240,8 @@ static bool spread_is_misplaced(const struct spread *s, const struct metadata_re
 /* Why a partition must be left as it is, or NULL. */
 static const char *spread_obstacle(const struct spread *s, size_t index)
 {
-	const struct survey_partition *p = &s->survey.partitions[index];
-	const struct planner_partition *planned = &s->survey.planned[index];
+	const struct layout_partition *p = &s->layout.partitions[index];
+	const struct planner_partition *planned = &s->layout.planned[index];
 	bool is_needed = s->args->balance || planned->factor != planned->replicas.count ||
 			 (s->args->factor && p->is_reassigning) || spread_is_misplaced(s, p->state);
 
@@ -259,19 +259,19 @@ static const char *spread_obstacle(const struct spread *s, size_t index)
 
 static int spread_plan(struct spread *s, struct err *err)
 {
-	struct planner_input input = {s->brokers, s->survey.broker_count, s->survey.planned,
-				      s->survey.partition_count, s->args->balance};
+	struct planner_input input = {s->brokers, s->layout.broker_count, s->layout.planned,
+				      s->layout.partition_count, s->args->balance};
 	const struct planner_partition *unplaced;
-	const struct survey_partition *p;
+	const struct layout_partition *p;
 	int32_t target_count = 0;
 
-	for (size_t i = 0; i < s->survey.partition_count; i++)
-		s->survey.planned[i].is_fixed = spread_obstacle(s, i) != NULL;
+	for (size_t i = 0; i < s->layout.partition_count; i++)
+		s->layout.planned[i].is_fixed = spread_obstacle(s, i) != NULL;
 	unplaced = planner_run(&input, s->r->arena);
 	if (!unplaced)
 		return 0;
-	p = &s->survey.partitions[unplaced - s->survey.planned];
-	for (int32_t i = 0; i < s->survey.broker_count; i++)
+	p = &s->layout.partitions[unplaced - s->layout.planned];
+	for (int32_t i = 0; i < s->layout.broker_count; i++)
 		target_count += s->brokers[i].is_target;
 	return err_set(err, E_INVALID,
 		       "%.*s-%d %s %d replicas; the brokers that may have them are %d",
@@ -282,9 +282,9 @@ static int spread_plan(struct spread *s, struct err *err)
 /* Adds the partition to the loads, and to the plan if it changes or needs an election. */
 static void spread_collect(struct spread *s, size_t index)
 {
-	const struct survey_partition *p = &s->survey.partitions[index];
-	const struct planner_partition *planned = &s->survey.planned[index];
-	int32_t leader = survey_find(&s->survey, p->state->leader_id);
+	const struct layout_partition *p = &s->layout.partitions[index];
+	const struct planner_partition *planned = &s->layout.planned[index];
+	int32_t leader = layout_find(&s->layout, p->state->leader_id);
 	int32_t preferred = planned->target.items[0];
 	bool can_elect = !planned->is_fixed && !ids_have(planned->lagging, preferred);
 	bool is_planned = !ids_same(planned->target, planned->replicas) ||
@@ -320,8 +320,8 @@ static void spread_collect(struct spread *s, size_t index)
 
 static int spread_check_space(const struct spread *s, struct err *err)
 {
-	for (int32_t i = 0; i < s->survey.broker_count; i++) {
-		const struct survey_broker *broker = &s->survey.brokers[i];
+	for (int32_t i = 0; i < s->layout.broker_count; i++) {
+		const struct layout_broker *broker = &s->layout.brokers[i];
 		int64_t growth = s->after[i].bytes - s->before[i].bytes;
 
 		if (broker->free_bytes >= 0 && growth > broker->free_bytes)
@@ -354,9 +354,9 @@ static int spread_check_throttle_rights(const struct spread *s, struct err *err)
 	struct rights rights;
 
 	rights_init(&rights, s->r->arena);
-	for (size_t i = 0; s->args->throttle >= 0 && i < s->survey.partition_count; i++) {
-		const struct planner_partition *planned = &s->survey.planned[i];
-		struct str name = s->survey.partitions[i].topic->name;
+	for (size_t i = 0; s->args->throttle >= 0 && i < s->layout.partition_count; i++) {
+		const struct planner_partition *planned = &s->layout.planned[i];
+		struct str name = s->layout.partitions[i].topic->name;
 
 		if (ids_contain(planned->replicas, planned->target))
 			continue;
@@ -400,10 +400,10 @@ static void spread_print_json(const struct spread *s)
 	json_out_int(&j, "replicasToCopy", s->copy_count);
 	bytes_json(&j, "bytesToCopy", s->copy_bytes, s->lacks_copy_size);
 	json_out_open(&j, "brokers", '[');
-	for (int32_t i = 0; i < s->survey.broker_count; i++) {
+	for (int32_t i = 0; i < s->layout.broker_count; i++) {
 		json_out_open(&j, NULL, '{');
-		json_out_int(&j, "broker", s->survey.brokers[i].id);
-		json_out_str(&j, "rack", s->survey.brokers[i].rack);
+		json_out_int(&j, "broker", s->layout.brokers[i].id);
+		json_out_str(&j, "rack", s->layout.brokers[i].rack);
 		load_json(&j, "before", &s->before[i]);
 		load_json(&j, "after", &s->after[i]);
 		json_out_close(&j, '}');
@@ -425,11 +425,11 @@ static void spread_print_brokers(const struct spread *s)
 	struct grid g;
 
 	grid_init(&g, a, titles, ARRAY_LEN(titles));
-	for (int32_t i = 0; i < s->survey.broker_count; i++) {
+	for (int32_t i = 0; i < s->layout.broker_count; i++) {
 		const struct broker_load *before = &s->before[i], *after = &s->after[i];
 
-		grid_add(&g, grid_int(&g, s->survey.brokers[i].id),
-			 str_dup(a, s->survey.brokers[i].rack).data,
+		grid_add(&g, grid_int(&g, s->layout.brokers[i].id),
+			 str_dup(a, s->layout.brokers[i].rack).data,
 			 change_text(a, grid_int(&g, before->replica_count),
 				     grid_int(&g, after->replica_count)),
 			 change_text(a, grid_int(&g, before->leader_count),
@@ -447,7 +447,7 @@ static void spread_print_changes(const struct spread *s)
 	for (size_t i = 0; i < r->plan.part_count; i++) {
 		const struct part *p = &r->plan.parts[i];
 		const struct metadata_response_partition *now =
-			metadata_index_partition(&s->survey.metadata, p->topic, p->partition);
+			metadata_index_partition(&s->layout.metadata, p->topic, p->partition);
 		struct ids replicas = {now->replica_nodes, now->replica_nodes_count};
 
 		if (ids_same(replicas, p->replicas))
@@ -481,7 +481,7 @@ static void spread_print_text(const struct spread *s)
 			   bytes_text(r->arena, s->copy_bytes, s->lacks_copy_size), pace);
 }
 
-static void spread_skip(struct reassign *r, const struct survey_partition *p, const char *why)
+static void spread_skip(struct reassign *r, const struct layout_partition *p, const char *why)
 {
 	r->unfinished_count++;
 	row_report(r, &(struct row){.topic = p->topic->name,
@@ -495,15 +495,15 @@ static void spread_skip(struct reassign *r, const struct survey_partition *p, co
 /* Reports the partitions for which the plan does less than was asked. */
 static void spread_report_skipped(const struct spread *s)
 {
-	for (size_t i = 0; i < s->survey.partition_count; i++) {
-		const struct planner_partition *planned = &s->survey.planned[i];
+	for (size_t i = 0; i < s->layout.partition_count; i++) {
+		const struct planner_partition *planned = &s->layout.planned[i];
 		const char *why = spread_obstacle(s, i);
 
 		if (!why && s->args->balance && planned->lagging.count &&
 		    ids_same(planned->target, planned->replicas))
 			why = "it is under-replicated";
 		if (why)
-			spread_skip(s->r, &s->survey.partitions[i], why);
+			spread_skip(s->r, &s->layout.partitions[i], why);
 	}
 }
 
@@ -511,16 +511,16 @@ static void spread_report_skipped(const struct spread *s)
  * made. Those that were there before have been moved or reported. */
 static int spread_report_arrived(const struct spread *s, struct err *err)
 {
-	const struct metadata_index *before = &s->survey.metadata;
-	struct survey now;
-	int rc = survey_take(s->r, &now, err);
+	const struct metadata_index *before = &s->layout.metadata;
+	struct layout now;
+	int rc = layout_load(s->r, &now, err);
 
 	if (rc == 0)
-		rc = survey_dirs(s->r, &now, err);
+		rc = layout_dirs(s->r, &now, err);
 	if (rc < 0)
 		return err_add(err, rc, "cannot check for new partitions");
 	for (size_t i = 0; i < now.partition_count; i++) {
-		const struct survey_partition *p = &now.partitions[i];
+		const struct layout_partition *p = &now.partitions[i];
 		struct str name = p->topic->name;
 		const struct metadata_response_partition *old =
 			metadata_index_partition(before, name, p->state->partition_index);
@@ -563,14 +563,14 @@ static int spread_prepare(struct spread *s, struct err *err)
 	int rc = spread_check_cluster_rights(s, err);
 
 	if (rc == 0)
-		rc = survey_take(r, &s->survey, err);
+		rc = layout_load(r, &s->layout, err);
 	/* A mistyped pattern would look like a job that is done. */
-	if (rc == 0 && s->survey.unmatched)
-		rc = err_set(err, E_NOT_FOUND, "no topic matches '%s'", s->survey.unmatched);
+	if (rc == 0 && s->layout.unmatched)
+		rc = err_set(err, E_NOT_FOUND, "no topic matches '%s'", s->layout.unmatched);
 	if (rc == 0 && s->waits && !s->args->dry_run)
-		rc = ongoing_check(r, &s->survey.current, err);
+		rc = ongoing_check(r, &s->layout.current, err);
 	if (rc == 0 && s->waits)
-		rc = survey_dirs(r, &s->survey, err);
+		rc = layout_dirs(r, &s->layout, err);
 	if (rc == 0)
 		rc = spread_brokers(s, err);
 	if (rc != 0)
@@ -583,11 +583,11 @@ static int spread_prepare(struct spread *s, struct err *err)
 		rc = spread_plan(s, err);
 	if (rc < 0)
 		return rc;
-	broker_count = (size_t)s->survey.broker_count + 1;
+	broker_count = (size_t)s->layout.broker_count + 1;
 	s->before = arena_array(r->arena, broker_count, sizeof(*s->before));
 	s->after = arena_array(r->arena, broker_count, sizeof(*s->after));
-	r->plan.parts = arena_array(r->arena, s->survey.partition_count + 1, sizeof(struct part));
-	for (size_t i = 0; i < s->survey.partition_count; i++)
+	r->plan.parts = arena_array(r->arena, s->layout.partition_count + 1, sizeof(struct part));
+	for (size_t i = 0; i < s->layout.partition_count; i++)
 		spread_collect(s, i);
 	return s->args->dry_run ? 0 : spread_check_throttle_rights(s, err);
 }
@@ -611,7 +611,7 @@ int reassign_spread(struct reassign *r, struct err *err)
 		return rc;
 	if (!s.waits)
 		return reassign_execute(r, err);
-	rc = reassign_wait(r, &s.survey.metadata, err);
+	rc = reassign_wait(r, &s.layout.metadata, err);
 	if (rc == 0 && !r->signal && (s.is_evacuation || r->args->brokers))
 		rc = spread_report_arrived(&s, err);
 	return rc;

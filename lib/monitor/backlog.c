@@ -34,7 +34,7 @@ struct backlog_partition {
 };
 
 /* One check. */
-struct survey {
+struct backlog_pass {
 	struct backlog *backlog;
 	struct poller *poller;
 	const struct view *view;
@@ -83,12 +83,13 @@ static struct position partition_position(const struct backlog_partition *at)
 /* ---- Offsets ------------------------------------------------------------------------------ */
 
 /* The state of a partition, which is reset if its topic was re-created or its log truncated. */
-static struct backlog_partition *survey_partition(struct survey *s, const struct position *end)
+static struct backlog_partition *pass_partition(struct backlog_pass *pass,
+						const struct position *end)
 {
-	struct backlog *b = s->backlog;
-	struct uuid id = metadata_index_topic(&s->view->index, end->topic)->topic_id;
-	struct str key =
-		str_of(arena_printf(&s->poller->arena, "%.*s-%d", STR(end->topic), end->partition));
+	struct backlog *b = pass->backlog;
+	struct uuid id = metadata_index_topic(&pass->view->index, end->topic)->topic_id;
+	struct str key = str_of(
+		arena_printf(&pass->poller->arena, "%.*s-%d", STR(end->topic), end->partition));
 	struct map_node *node = map_get(&b->partitions, key.data, key.len);
 	struct backlog_partition *at;
 
@@ -128,39 +129,41 @@ static bool partition_needs_start(const struct backlog_partition *at)
 	return at->committed < at->target || at->committed > at->end;
 }
 
-static int survey_offsets(struct survey *s, const struct group_view *group, struct err *err)
+static int pass_offsets(struct backlog_pass *pass, const struct group_view *group, struct err *err)
 {
-	struct arena *a = &s->poller->arena;
+	struct arena *a = &pass->poller->arena;
 	struct position *positions;
 	size_t start_count = 0;
-	int rc = poller_partitions(s->poller, s->view, &positions, &s->count, err);
+	int rc = poller_partitions(pass->poller, pass->view, &positions, &pass->count, err);
 
 	if (rc == 0)
-		rc = poller_offsets(s->poller, s->view, OFFSET_END, positions, s->count, err);
+		rc = poller_offsets(pass->poller, pass->view, OFFSET_END, positions, pass->count,
+				    err);
 	if (rc < 0)
 		return rc;
-	s->partitions = arena_array(a, s->count + 1, sizeof(struct backlog_partition *));
-	for (size_t i = 0; i < s->count; i++) {
-		struct backlog_partition *at = survey_partition(s, &positions[i]);
+	pass->partitions = arena_array(a, pass->count + 1, sizeof(struct backlog_partition *));
+	for (size_t i = 0; i < pass->count; i++) {
+		struct backlog_partition *at = pass_partition(pass, &positions[i]);
 		const struct position *commit = group_view_offset(group, at->topic, at->index);
 		int64_t committed = commit && commit->offset >= 0 ? commit->offset : -1;
 
 		at->is_moving = at->first >= 0 && committed != at->committed;
 		at->committed = committed;
 		at->share_lag = group_view_share_lag(group, commit);
-		s->partitions[i] = at;
-		partition_index_add(&s->index, at->topic, at->index, &s->partitions[i]);
+		pass->partitions[i] = at;
+		partition_index_add(&pass->index, at->topic, at->index, &pass->partitions[i]);
 		if (partition_needs_start(at))
 			positions[start_count++] = partition_position(at);
 	}
-	partition_index_sort(&s->index);
-	rc = poller_offsets(s->poller, s->view, OFFSET_BEGINNING, positions, start_count, err);
-	s->backlog->removed = 0;
-	for (size_t i = 0, n = 0; rc == 0 && i < s->count; i++) {
-		struct backlog_partition *at = s->partitions[i];
+	partition_index_sort(&pass->index);
+	rc = poller_offsets(pass->poller, pass->view, OFFSET_BEGINNING, positions, start_count,
+			    err);
+	pass->backlog->removed = 0;
+	for (size_t i = 0, n = 0; rc == 0 && i < pass->count; i++) {
+		struct backlog_partition *at = pass->partitions[i];
 		int64_t start = partition_needs_start(at) ? positions[n++].offset : 0;
 
-		s->backlog->removed += partition_lag_at(at, at->committed, start).removed;
+		pass->backlog->removed += partition_lag_at(at, at->committed, start).removed;
 		/* A commit beyond the end says nothing about the records that are in the log. */
 		partition_begin_at(at, at->committed > at->end ? start : MAX(at->committed, start));
 	}
@@ -250,7 +253,7 @@ static void scan_partition(struct backlog_partition *at,
 static int scan_take(struct poller *p, void *ctx, const void *response, struct err *err)
 {
 	const struct fetch_response *r = response;
-	struct survey *s = ctx;
+	struct backlog_pass *pass = ctx;
 
 	(void)p;
 	(void)err; /* what cannot be fetched remains lag */
@@ -259,31 +262,31 @@ static int scan_take(struct poller *p, void *ctx, const void *response, struct e
 
 		for (int32_t n = 0; n < t->partitions_count; n++) {
 			struct backlog_partition *const *at = partition_index_find(
-				&s->index, t->topic, t->partitions[n].partition_index);
+				&pass->index, t->topic, t->partitions[n].partition_index);
 			int64_t before;
 
 			if (!at)
 				continue;
 			before = (*at)->next;
 			scan_partition(*at, &t->partitions[n]);
-			s->has_advanced |= (*at)->next > before;
+			pass->has_advanced |= (*at)->next > before;
 		}
 	}
 	return 0;
 }
 
 /* Fetches only while that can change the verdict. */
-static int survey_scan(struct survey *s, struct err *err)
+static int pass_scan(struct backlog_pass *pass, struct err *err)
 {
 	struct position *positions =
-		arena_array(&s->poller->arena, s->count + 1, sizeof(*positions));
-	int64_t allowed = MAX(s->backlog->lag_max, (int64_t)0);
+		arena_array(&pass->poller->arena, pass->count + 1, sizeof(*positions));
+	int64_t allowed = MAX(pass->backlog->lag_max, (int64_t)0);
 	struct leader_requests requests = {
 		.api_key = API_FETCH,
 		.version_max = 12, /* topics by name */
 		.make = scan_make,
 		.take = scan_take,
-		.ctx = s,
+		.ctx = pass,
 	};
 	int rc;
 
@@ -291,8 +294,8 @@ static int survey_scan(struct survey *s, struct err *err)
 		int64_t certain = 0, uncertain = 0;
 		size_t count = 0;
 
-		for (size_t i = 0; i < s->count; i++) {
-			const struct backlog_partition *at = s->partitions[i];
+		for (size_t i = 0; i < pass->count; i++) {
+			const struct backlog_partition *at = pass->partitions[i];
 
 			if (at->is_moving || at->obstacle != OBSTACLE_UNKNOWN) {
 				certain += partition_lag(at);
@@ -303,9 +306,9 @@ static int survey_scan(struct survey *s, struct err *err)
 		}
 		if (certain > allowed || certain + uncertain <= allowed)
 			return 0;
-		s->has_advanced = false;
-		rc = poller_leaders(s->poller, s->view, positions, count, &requests, err);
-	} while (rc == 0 && s->has_advanced);
+		pass->has_advanced = false;
+		rc = poller_leaders(pass->poller, pass->view, positions, count, &requests, err);
+	} while (rc == 0 && pass->has_advanced);
 	return rc;
 }
 
@@ -327,19 +330,19 @@ static const char *partition_remark(struct arena *a, const struct backlog_partit
 
 /* Of the topics without any commit, the one with the most lag; null if none has a lag. The
  * partitions of a topic are adjacent. */
-static struct str survey_uncommitted_topic(const struct survey *s)
+static struct str pass_uncommitted_topic(const struct backlog_pass *pass)
 {
 	struct str worst = STR_NULL;
 	int64_t worst_lag = 0;
 
-	for (size_t i = 0; i < s->count;) {
-		struct str topic = s->partitions[i]->topic;
+	for (size_t i = 0; i < pass->count;) {
+		struct str topic = pass->partitions[i]->topic;
 		bool has_commit = false;
 		int64_t lag = 0;
 
-		for (; i < s->count && str_eq(s->partitions[i]->topic, topic); i++) {
-			has_commit |= s->partitions[i]->committed >= 0;
-			lag += partition_lag(s->partitions[i]);
+		for (; i < pass->count && str_eq(pass->partitions[i]->topic, topic); i++) {
+			has_commit |= pass->partitions[i]->committed >= 0;
+			lag += partition_lag(pass->partitions[i]);
 		}
 		if (!has_commit && lag > worst_lag) {
 			worst = topic;
@@ -352,28 +355,29 @@ static struct str survey_uncommitted_topic(const struct survey *s)
 int backlog_check(struct backlog *b, struct poller *p, const struct view *view,
 		  const struct group_view *group, struct err *err)
 {
-	struct survey s = {.backlog = b, .poller = p, .view = view, .index.arena = &p->arena};
+	struct backlog_pass pass = {
+		.backlog = b, .poller = p, .view = view, .index.arena = &p->arena};
 	const struct backlog_partition *worst = NULL;
 	size_t behind_count = 0;
-	int rc = survey_offsets(&s, group, err);
+	int rc = pass_offsets(&pass, group, err);
 
 	b->uncommitted_topic = STR_NULL;
 	if (rc == 0)
-		rc = survey_scan(&s, err);
+		rc = pass_scan(&pass, err);
 	if (rc < 0)
 		return rc;
 	b->lag = 0;
-	for (size_t i = 0; i < s.count; i++) {
-		int64_t lag = partition_lag(s.partitions[i]);
+	for (size_t i = 0; i < pass.count; i++) {
+		int64_t lag = partition_lag(pass.partitions[i]);
 
 		b->lag += lag;
 		behind_count += lag > 0;
 		if (!worst || lag > partition_lag(worst))
-			worst = s.partitions[i];
+			worst = pass.partitions[i];
 	}
 	if (!worst || b->lag <= MAX(b->lag_max, (int64_t)0))
 		return 0;
-	b->uncommitted_topic = survey_uncommitted_topic(&s);
+	b->uncommitted_topic = pass_uncommitted_topic(&pass);
 	return err_set(err, E_AGAIN, "group %.*s has a lag of %" PRId64 " in %s%.*s-%d%s",
 		       STR(group->id), b->lag,
 		       behind_count > 1

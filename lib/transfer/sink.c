@@ -11,7 +11,7 @@
 
 #include "base/clock.h"
 #include "client/admin.h"
-#include "transfer/survey.h"
+#include "transfer/target_facts.h"
 #include "transfer/targets.h"
 
 #include <inttypes.h>
@@ -251,7 +251,7 @@ static int sink_grown(void *ctx, void *owner, int rc, struct err *err)
 static void sink_compare_layout(const struct transfer *t, struct topic *topic)
 {
 	bool has_surplus = topic->target_part_count > topic->pub.part_count;
-	bool lacks_replicas = topic->target_replica_count < survey_replica_limit(t, &topic->pub);
+	bool lacks_replicas = topic->target_replica_count < target_replica_limit(t, &topic->pub);
 
 	if (has_surplus && !topic->is_surplus_noted)
 		transfer_warn(t,

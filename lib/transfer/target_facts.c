@@ -1,78 +1,78 @@
-#include "transfer/survey.h"
+#include "transfer/target_facts.h"
 
 #include "base/mem.h"
 #include "transfer/transfer_int.h"
 
 /* Counts a gap in the mapping's target offsets. The marker of a commit follows the records before
  * it, and an aborted transaction adds its records and a marker. */
-static void survey_gap(struct survey *survey, const struct target_part *target,
-		       int64_t first_offset, int64_t end_offset)
+static void facts_add_gap(struct target_facts *facts, const struct target_part *target,
+			  int64_t first_offset, int64_t end_offset)
 {
 	if (first_offset > target->state.floor.target)
 		first_offset++;
 	first_offset = MAX(first_offset, target->start_offset);
-	survey->aborted_count += MAX(end_offset - first_offset - 1, (int64_t)0);
+	facts->aborted_count += MAX(end_offset - first_offset - 1, (int64_t)0);
 }
 
-static void survey_chunk(struct survey *survey, const struct target_part *target,
-			 const struct offset_chunk *chunk)
+static void facts_add_chunk(struct target_facts *facts, const struct target_part *target,
+			    const struct offset_chunk *chunk)
 {
 	struct offset_walk walk = {.chunk = chunk};
 	int64_t end_offset = chunk->base.target;
 	struct offset_run run;
 
 	while (offset_walk_next(&walk, &run)) {
-		survey_gap(survey, target, end_offset, run.first.target);
-		survey->is_renumbered |= run.first.source != run.first.target;
+		facts_add_gap(facts, target, end_offset, run.first.target);
+		facts->is_renumbered |= run.first.source != run.first.target;
 		end_offset = run.first.target + run.count;
 	}
 }
 
-/* `ctx` has each partition's survey, by its number. */
-static int survey_visit(void *ctx, struct part *part, const struct offset_state *state,
-			struct str origin UNUSED, struct err *err UNUSED)
+/* `ctx` has each partition's facts, by its number. */
+static int facts_visit(void *ctx, struct part *part, const struct offset_state *state,
+		       struct str origin UNUSED, struct err *err UNUSED)
 {
-	struct survey **surveys = ctx;
+	struct target_facts **facts = ctx;
 
 	if (state->is_sealed && state->chunk.number < part->target.state.chunk.number)
-		survey_chunk(surveys[part->number], &part->target, &state->chunk);
+		facts_add_chunk(facts[part->number], &part->target, &state->chunk);
 	return 0;
 }
 
-static void survey_head(struct survey *survey, const struct part *part)
+static void facts_add_head(struct target_facts *facts, const struct part *part)
 {
 	const struct target_part *target = &part->target;
 
-	survey_chunk(survey, target, &target->state.chunk);
+	facts_add_chunk(facts, target, &target->state.chunk);
 	if (!target->is_foreign)
-		survey_gap(survey, target, target->state.chunk.end.target, target->next_offset);
-	survey->is_renumbered |= part->pub.next_offset > target->next_offset;
+		facts_add_gap(facts, target, target->state.chunk.end.target, target->next_offset);
+	facts->is_renumbered |= part->pub.next_offset > target->next_offset;
 }
 
-int survey_topics(struct transfer *t, struct survey *out, struct err *err)
+int target_facts_collect(struct transfer *t, struct target_facts *out, struct err *err)
 {
-	struct survey **surveys = xcalloc(t->part_count + 1, sizeof(struct survey *));
+	struct target_facts **facts = xcalloc(t->part_count + 1, sizeof(struct target_facts *));
 	bool has_sealed = false;
 
 	for (size_t i = 0; i < t->topic_count; i++) {
 		for (int32_t j = 0; j < t->topics[i]->part_count; j++) {
 			const struct part *part = part_of(t->topics[i]->parts[j]);
 
-			surveys[part->number] = &out[i];
+			facts[part->number] = &out[i];
 			has_sealed |=
 				part->target.state.first_number < part->target.state.chunk.number;
 			if (!part->pub.is_skipped)
-				survey_head(&out[i], part);
+				facts_add_head(&out[i], part);
 		}
 	}
 
-	int rc = has_sealed ? state_scan(t, survey_visit, surveys, err) : 0;
+	int rc = has_sealed ? state_scan(t, facts_visit, facts, err) : 0;
 
-	free(surveys);
+	free(facts);
 	return rc;
 }
 
-bool survey_has_producers(const struct transfer_topic *topic)
+bool target_has_producers(const struct transfer_topic *topic)
 {
 	for (int32_t i = 0; i < topic->part_count; i++)
 		if (part_of(topic->parts[i])->target.is_foreign)
@@ -80,7 +80,7 @@ bool survey_has_producers(const struct transfer_topic *topic)
 	return false;
 }
 
-bool survey_owns_target(const struct transfer_topic *topic)
+bool target_is_owned(const struct transfer_topic *topic)
 {
 	for (int32_t i = 0; i < topic->part_count; i++)
 		if (part_of(topic->parts[i])->target.state.chunk.end.source > 0)
@@ -90,12 +90,12 @@ bool survey_owns_target(const struct transfer_topic *topic)
 		CONTAINER_OF(topic, const struct topic, pub)->target_part_count > 0);
 }
 
-int32_t survey_replica_limit(const struct transfer *t, const struct transfer_topic *topic)
+int32_t target_replica_limit(const struct transfer *t, const struct transfer_topic *topic)
 {
 	return MIN((int32_t)topic->replication_factor, t->sink.broker_count);
 }
 
-int survey_extra_partitions(const struct transfer *t, const struct transfer_topic *topic,
+int target_extra_partitions(const struct transfer *t, const struct transfer_topic *topic,
 			    struct err *err)
 {
 	int32_t count =
