@@ -241,11 +241,6 @@ void worker_forget_topics(struct worker *worker, const char *connector)
 			task->topic_generation++;
 }
 
-bool worker_has(const struct worker *worker, const char *connector, int index)
-{
-	return worker_find(worker, connector, index) != NULL;
-}
-
 void worker_write_metrics(const struct worker *worker, struct out *out)
 {
 	worker_metrics_write(&worker->tasks, out);

@@ -82,8 +82,6 @@ void worker_confirm(struct worker *worker, const char *connector, int task, cons
 /* Makes the connector's tasks report their topics again. */
 void worker_forget_topics(struct worker *worker, const char *connector);
 
-/* Whether the job has been started, and not stopped since. */
-bool worker_has(const struct worker *worker, const char *connector, int task);
 /* Appends the metrics of its connectors and tasks, in Prometheus' text format. */
 void worker_write_metrics(const struct worker *worker, struct out *out);
 /* Whether every stopping job has terminated or been abandoned, and that has been reported. */

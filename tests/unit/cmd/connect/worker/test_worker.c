@@ -473,7 +473,6 @@ static void restart_waits_for_the_last_commit(void **state)
 	assert_false(worker_is_settled(f->worker));
 	await_states(f, "RURF");
 	assert_string_equal(stored(f), "[\"s\",{\"cluster\":\"c\",\"topic\":\"t\"}]={\"n\":1}");
-	assert_true(worker_has(f->worker, "s", 0));
 	worker_stop(f->worker, "s", 0);
 	while (!worker_is_settled(f->worker))
 		uv_run(&f->loop, UV_RUN_ONCE);
