@@ -221,6 +221,35 @@ static void step_check(const struct lesson_step *step, const struct lab *view,
 		lesson_check(step, view, NULL, view->arena, out);
 }
 
+static bool line_consumes_from_beginning(struct lesson_line line)
+{
+	const char **argv = line.argv;
+
+	if (!argv || !word_in("consumer kafka-console-consumer", argv[1], strlen(argv[1])))
+		return false;
+	for (; *argv; argv++)
+		if (word_in("--from-beginning beginning earliest", *argv, strlen(*argv)))
+			return true;
+	return false;
+}
+
+/* As step_check(), for a recorded pass. Its records were written before, and may have expired: a
+ * consumer that waited for them would hold up every later run, once for each student. */
+static void step_recheck(const struct lesson_step *step, const struct lab *view,
+			 struct lesson_verdict *out)
+{
+	struct lesson_step bounded = *step;
+
+	for (unsigned i = 0; i < bounded.check_count; i++) {
+		struct lesson_check *check = &bounded.checks[i];
+
+		if (check->want.how != WANT_FAILURE &&
+		    line_consumes_from_beginning(line_of(view->arena, check->command)))
+			check->command = arena_printf(view->arena, "%s --exit", check->command);
+	}
+	step_check(&bounded, view, out);
+}
+
 /* Sets the results of a graded step. `previous` is the last one before it, from 1. Returns whether
  * it has seen a pass that is worth recording. */
 static bool grade_step(struct grade *grade, struct arena *a, const struct rubric *rubric,
@@ -245,7 +274,10 @@ static bool grade_step(struct grade *grade, struct arena *a, const struct rubric
 		grade->current[i] = STEP_UNKNOWN;
 		grade->messages[i] = grade->messages[previous - 1];
 	} else {
-		step_check(&lesson->steps[i], view, &verdict);
+		if (stays_passed)
+			step_recheck(&lesson->steps[i], view, &verdict);
+		else
+			step_check(&lesson->steps[i], view, &verdict);
 		grade->current[i] = verdict.is_inconclusive ? STEP_UNKNOWN : STEP_FAILED;
 		if (verdict.is_ok || verdict.is_unanswered)
 			grade->current[i] = STEP_PASSED;

@@ -306,6 +306,24 @@ results()
 		"failed/failed passed/failed passed/passed" ]
 }
 
+@test "course: checking a recorded pass does not wait for records that are gone" {
+	local read="--topic {prefix}gone --from-beginning --max-messages 1"
+
+	current() { as teacher lab grade gone.txt student01 --json | jq -r '.steps[].currentResult' | xargs; }
+	{
+		echo "title: Gone"
+		step "consumer $read" "1 line"
+		step "consumer $read --exit" "1 line"
+		step "kafka-console-consumer $read --timeout-ms 600000" "1 line" | sed 's/kavka //'
+	} >gone.txt
+	as student01 topics create student01.gone --wait
+	as student01 producer student01.gone <<<record
+	as teacher lab grade gone.txt student01
+	[ "$(current)" = "passed passed passed" ]
+	as teacher topics purge student01.gone --yes
+	[ "$(current)" = "failed failed failed" ]
+}
+
 @test "course: an assignment and its file share their passes, but two equal steps do not" {
 	{
 		echo "title: Twice"
