@@ -23,7 +23,7 @@ MUST_USE int zoneless_count_excess(const struct zoneless *time, struct client *c
 				   const struct position *parts, size_t count, int64_t *excess,
 				   struct err *err);
 
-/* For a command that only reads: notes a time that is in the future only as UTC. */
+/* For a command that deletes nothing: notes a time that is in the future only as UTC. */
 void zoneless_note(const struct run *run, const char *text);
 
 #endif

@@ -5,6 +5,7 @@
 #include "cmd/cli/output.h"
 #include "cmd/cli/progress.h"
 #include "cmd/cli/signals.h"
+#include "cmd/cli/zoneless.h"
 #include "cmd/copy/copying.h"
 
 #include "base/clock.h"
@@ -264,6 +265,8 @@ static int copy_options(struct copy *c, struct err *err)
 		return err->code;
 	if (args->to_origin && args->json)
 		c->format = OUTPUT_JSON;
+	zoneless_note(run, args->offset);
+	zoneless_note(run, args->until);
 	return copy_places(args, o, err);
 }
 

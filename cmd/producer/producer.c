@@ -2,6 +2,7 @@
 #include "cmd/cli/confluent.h"
 #include "cmd/cli/connect.h"
 #include "cmd/cli/console_props.h"
+#include "cmd/cli/zoneless.h"
 #include "cmd/producer/producing.h"
 #include "cmd/producer/report.h"
 
@@ -285,6 +286,7 @@ static int producer_run(struct run *run, void *data)
 	if (producer_check(run, p.args, &err) < 0 ||
 	    output_format(&p.args->output, &p.format, &err) < 0)
 		return producer_report_failure(run, stage, &err);
+	zoneless_note(run, p.args->timestamp);
 	stage = FAILURE_READER;
 	props_init(&reader_props);
 	rc = producer_reader_props(run, p.args, &reader_props, &err);

@@ -106,3 +106,14 @@ deletes()
 	run -0 --separate-stderr k consumer "$T" -e --since "$(minutes_ago 200)"
 	[[ $stderr != *UTC* ]]
 }
+
+@test "time zones: so do commands that write" {
+	cd "$BATS_TEST_TMPDIR"
+	k backup saved --topic "$T"
+	for words in "copy $T $T-b --offset" "copy $T $T-c --max-messages 1 --until" \
+		"restore saved --topic $T --as $T-d --until" "producer $T --dry-run --timestamp"; do
+		# shellcheck disable=SC2086
+		run -0 --separate-stderr k $words "$hour_ago" <<<record
+		err_has "$advice"
+	done
+}
