@@ -512,6 +512,13 @@ static bool produce_error_is_leadership(int code)
 	       code == KERR_UNKNOWN_TOPIC_OR_PARTITION || code == KERR_UNKNOWN_TOPIC_ID;
 }
 
+/* The errors for a batch behind a refused one: Apache Kafka's, and the two of kavka's broker. */
+static bool produce_error_is_order(int code)
+{
+	return code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER || code == KERR_KAFKA_STORAGE_ERROR ||
+	       code == KERR_NOT_ENOUGH_REPLICAS;
+}
+
 /* For max.message.bytes, or for segment.bytes. */
 static bool produce_error_is_size(int code)
 {
@@ -551,7 +558,7 @@ static void produce_refused(struct producer *p, struct pbatch *b,
 	    b->builder.options.codec != COMPRESSION_ZSTD && produce_compress(p, b) == 0)
 		return;
 	/* Refused because of an earlier batch: that does not use up one of its own retries. */
-	if (code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && !is_first)
+	if (p->is_idempotent && !is_first && produce_error_is_order(code))
 		b->attempt_count--;
 	/* The console producer's default retries last under a second, and a new leader can take
 	 * longer to open its log. */

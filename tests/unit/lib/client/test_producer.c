@@ -248,6 +248,30 @@ static void a_leader_that_lags_behind_is_asked_again(void **state)
 	teardown(&f);
 }
 
+/* The second batch is refused twice, but only once as the partition's oldest. */
+static void a_batch_behind_a_refused_one_keeps_its_retries(void **state UNUSED)
+{
+	static const int codes[] = {KERR_KAFKA_STORAGE_ERROR, KERR_NOT_ENOUGH_REPLICAS};
+
+	for (size_t i = 0; i < ARRAY_LEN(codes); i++) {
+		struct fixture f;
+
+		setup(&f, 1, 1, "batch.size=1 linger.ms=0 retries=1");
+		send_some(&f, 1, 0);
+		assert_int_equal(producer_flush(f.p, 5000, NULL), 0);
+		f.m.scripts[API_PRODUCE] =
+			(struct mock_script){.wrong = MOCK_ERROR, .code = codes[i], .count = 2};
+		send_some(&f, 2, 0);
+		while (f.m.asked[API_PRODUCE] < 4)
+			uv_run(&f.m.loop, UV_RUN_ONCE);
+		f.m.scripts[API_PRODUCE].count = 1;
+		flush(&f);
+		assert_int_equal(producer_stats(f.p)->retry_count, 3);
+		check_log(&f, 0, 3);
+		teardown(&f);
+	}
+}
+
 /* One partition makes the producer bump its epoch while a batch of another may be in the log: that
  * one is asked for by its old number first. */
 static void a_new_epoch_doubles_nothing_of_other_partitions(void **state)
@@ -999,6 +1023,7 @@ int main(void)
 		cmocka_unit_test(batches_grow_while_the_one_before_has_no_answer),
 		cmocka_unit_test(wrongs_in_the_middle_lose_and_double_nothing),
 		cmocka_unit_test(a_leader_that_lags_behind_is_asked_again),
+		cmocka_unit_test(a_batch_behind_a_refused_one_keeps_its_retries),
 		cmocka_unit_test(a_new_epoch_doubles_nothing_of_other_partitions),
 		cmocka_unit_test(one_request_in_flight_keeps_order_without_idempotence),
 		cmocka_unit_test(one_request_in_flight_keeps_order_when_the_leader_changes),
