@@ -56,26 +56,49 @@ stopped()
 	grep -F '[KafkaRaftServer nodeId=1] Kafka Server started' err
 }
 
-@test "broker: starts on a disk without a free block, and delete-records frees it" {
-	needs_linux "preallocation"
+# Mounts 24 MiB at $DISK.
+mount_small_disk()
+{
 	mkdir disk
 	unshare -rm mount -t tmpfs none disk 2>/dev/null || skip "no mount namespaces here"
 	unshare -rm sh -c 'mount -t tmpfs -o size=24m none disk && touch mounted && exec sleep 600' 3>&- &
 	MOUNT_PID=$!
 	wait_for 20 test -e mounted
-	local disk=/proc/$MOUNT_PID/cwd/disk
-	start_broker --listen "$BROKER" --data "$disk/data"
+	DISK=/proc/$MOUNT_PID/cwd/disk
+}
+
+@test "broker: starts on a disk without a free block, and delete-records frees it" {
+	needs_linux "preallocation"
+	mount_small_disk
+	start_broker --listen "$BROKER" --data "$DISK/data"
 	seq -f %01000g 5000 | "$KAVKA_BIN" producer events -b "$BROKER"
 	stopped KILL
-	run ! cp /dev/zero "$disk/filler"
-	start_broker --listen "$BROKER" --data "$disk/data"
-	run ! cp /dev/zero "$disk/filler2"
-	truncate -s -256K "$disk/filler2"
+	run ! cp /dev/zero "$DISK/filler"
+	start_broker --listen "$BROKER" --data "$DISK/data"
+	run ! cp /dev/zero "$DISK/filler2"
+	truncate -s -256K "$DISK/filler2"
 	echo '{"partitions":[{"topic":"events","partition":0,"offset":-1}],"version":1}' >offsets.json
 	kafka-delete-records --bootstrap-server "$BROKER" --offset-json-file offsets.json
-	wait_for 60 test ! -e "$disk/data/events-0/00000000000000000000.log"
-	wait_for 60 test ! -e "$disk/data/events-0/00000000000000000000.log.deleted"
+	wait_for 60 test ! -e "$DISK/data/events-0/00000000000000000000.log"
+	wait_for 60 test ! -e "$DISK/data/events-0/00000000000000000000.log.deleted"
 	echo again | "$KAVKA_BIN" producer events -b "$BROKER"
+}
+
+@test "broker: kcat's idempotent producer loses nothing on a disk that fills and empties" {
+	mount_small_disk
+	start_broker --listen "$BROKER" --data "$DISK/data"
+	"$KAVKA_BIN" topics create events --wait -b "$BROKER"
+	# Beside the reserve of 1,229 KiB, there is room for all records but the first.
+	run ! cp /dev/zero "$DISK/filler"
+	truncate -s -1700K "$DISK/filler"
+	{ printf '%0900000d\n' 0 && seq 20; } >records
+	timeout 120 kcat -P -b "$BROKER" -t events -X enable.idempotence=true \
+		-X batch.num.messages=1 -d msg -l records 2>kcat.log 3>&- &
+	local producer=$!
+	wait_for 60 awk '/Disk error|delivered/ { responses++ } END { exit responses < 3 }' kcat.log
+	rm "$DISK/filler"
+	wait "$producer"
+	timeout 60 kcat -C -b "$BROKER" -t events -e -q | cmp - records
 }
 
 @test "broker: a streams topology with very many invalid topic names gets a bounded error" {
