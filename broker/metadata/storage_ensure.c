@@ -293,12 +293,13 @@ static int64_t dir_committed_offset(const struct log_dir *dir)
 	return offset;
 }
 
-/* Whether a controller that has only this snapshot, or none, would be a quorum by itself. The
+/* Whether a controller that has only this snapshot, or none, is a quorum by itself. A file's
  * bootstrap servers do not tell: a dynamic quorum may have grown since they were configured. */
-static bool ensure_would_lead(const struct storage_ensure_options *o, const struct log_dir *dir,
-			      struct snapshot_id id)
+static bool ensure_is_only_voter(const struct storage_ensure_options *o, const struct log_dir *dir,
+				 struct snapshot_id id)
 {
-	bool is_alone = quorum_is_static(o->config) && ensure_alone(o, NULL) == 0;
+	bool may_have_grown = o->config_file && !quorum_is_static(o->config);
+	bool is_alone = !may_have_grown && ensure_alone(o, NULL) == 0;
 	struct snapshot_contents contents;
 	char name[SNAPSHOT_NAME_MAX];
 	struct arena arena;
@@ -325,7 +326,7 @@ static int ensure_may_resume_log(const struct storage_ensure_options *o, const s
 	const struct log_dir *used = ensure_find_partitions(o);
 
 	if (!used || snapshot.end_offset >= dir_committed_offset(dir) ||
-	    !ensure_would_lead(o, dir, snapshot))
+	    !ensure_is_only_voter(o, dir, snapshot))
 		return 0;
 	return err_set(err, E_INVALID,
 		       "%s has partitions, but the metadata log %s/__cluster_metadata-0 has lost "

@@ -56,7 +56,7 @@ size_t storage_info(struct env *env, const struct config *config, storage_print 
 
 struct storage_ensure_options {
 	const struct config *config;
-	const char *config_file; /* for what is said; NULL: not known */
+	const char *config_file; /* NULL: defaults for one node */
 	struct log_dir **dirs;   /* open; meta is written where it is missing */
 	unsigned dir_count;
 	const char *const *offline_paths; /* of the directories that could not be opened */

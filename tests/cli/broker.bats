@@ -101,6 +101,16 @@ mount_small_disk()
 	timeout 60 kcat -C -b "$BROKER" -t events -e -q | cmp - records
 }
 
+@test "broker: without a file, refuses an emptied metadata directory" {
+	start_broker --listen "$BROKER" --data "$PWD/data"
+	echo x | "$KAVKA_BIN" producer events -b "$BROKER"
+	stopped TERM
+	rm data/__cluster_metadata-0/*
+	run -1 timeout 60 "$KAVKA_BIN" broker --listen "$BROKER" --data "$PWD/data"
+	out_has "has lost its segments (restore it"
+	[ -d data/events-0 ]
+}
+
 @test "broker: a streams topology with very many invalid topic names gets a bounded error" {
 	start_broker --listen "$BROKER" --data "$PWD/data"
 	run timeout 60 "$KAVKA_BIN" api -b "$BROKER" StreamsGroupHeartbeat "$(jq -nc '{groupId: "g",

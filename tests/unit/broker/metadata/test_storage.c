@@ -311,6 +311,7 @@ static int ensure(const struct config *config, const char **cluster_id, struct a
 	const char *offline_paths[3];
 	struct storage_ensure_options options = {
 		.config = config,
+		.config_file = "FILE",
 		.dirs = dirs,
 		.offline_paths = offline_paths,
 		.fstab = arena_printf(arena, "%s/fstab", dir),
