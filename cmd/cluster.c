@@ -60,71 +60,27 @@ static const struct opt endpoints_opts[] = {
 	OPT_END,
 };
 
-static const struct command cluster_describe_command = {
-	.name = "describe",
-	.is_own = true,
-	.dialect = ARGPARSE,
-	.summary = "show the cluster id, topic counts and brokers",
-	.opts = tool_opts,
-	.args_size = sizeof(struct cluster_tool_args),
-	.run = cluster_describe_run,
-};
-static const struct command cluster_id_command = {
-	.name = "cluster-id",
-	.also = "id",
-	.dialect = ARGPARSE,
-	.summary = "show the cluster id",
-	.opts = tool_opts,
-	.args_size = sizeof(struct cluster_tool_args),
-	.run = cluster_id_run,
-	.refuse = argparse_refuse,
-};
-static const struct command cluster_endpoints_command = {
-	.name = "list-endpoints",
-	.also = "list ls get info brokers nodes",
-	.dialect = ARGPARSE,
-	.summary = "list the endpoints of the brokers or controllers",
-	.opts = endpoints_opts,
-	.args_size = sizeof(struct cluster_tool_args),
-	.run = cluster_endpoints_run,
-	.refuse = argparse_refuse,
-};
-static const struct command cluster_versions_command = {
-	.name = "api-versions",
-	.dialect = ARGPARSE,
-	.summary = "show the API versions of the brokers or controllers",
-	.opts = tool_opts,
-	.args_size = sizeof(struct cluster_tool_args),
-	.run = cluster_versions_run,
-	.refuse = argparse_refuse,
-};
-static const struct command cluster_unregister_command = {
-	.name = "unregister",
-	.dialect = ARGPARSE,
-	.summary = "unregister a permanently removed broker",
-	.opts = unregister_opts,
-	.args_size = sizeof(struct cluster_tool_args),
-	.run = cluster_unregister_run,
-	.refuse = argparse_refuse,
-};
-static const struct command cluster_unregister_controller_command = {
-	.name = "unregister-controller",
-	.dialect = ARGPARSE,
-	.summary = "unregister a permanently removed controller",
-	.opts = unregister_controller_opts,
-	.args_size = sizeof(struct cluster_tool_args),
-	.run = cluster_unregister_controller_run,
-	.refuse = argparse_refuse,
-};
+#define SUB(label, rows, function, ...) \
+	VERB(label, .opts = (rows), .run = (function), .dialect = ARGPARSE, \
+	     .args_size = sizeof(struct cluster_tool_args), .refuse = argparse_refuse, \
+	     __VA_ARGS__)
 
-static const struct command *const cluster_subs[] = {
-	&cluster_describe_command,
+static const struct command *const cluster_verbs[] = {
+	VERB("describe", .is_own = true, .dialect = ARGPARSE,
+	     .summary = "show the cluster id, topic counts and brokers", .opts = tool_opts,
+	     .args_size = sizeof(struct cluster_tool_args), .run = cluster_describe_run),
 	&cmd_cluster_health,
-	&cluster_id_command,
-	&cluster_endpoints_command,
-	&cluster_versions_command,
-	&cluster_unregister_command,
-	&cluster_unregister_controller_command,
+	SUB("cluster-id", tool_opts, cluster_id_run, .also = "id",
+	    .summary = "show the cluster id"),
+	SUB("list-endpoints", endpoints_opts, cluster_endpoints_run,
+	    .also = "list ls get info brokers nodes",
+	    .summary = "list the endpoints of the brokers or controllers"),
+	SUB("api-versions", tool_opts, cluster_versions_run,
+	    .summary = "show the API versions of the brokers or controllers"),
+	SUB("unregister", unregister_opts, cluster_unregister_run,
+	    .summary = "unregister a permanently removed broker"),
+	SUB("unregister-controller", unregister_controller_opts, cluster_unregister_controller_run,
+	    .summary = "unregister a permanently removed controller"),
 	NULL,
 };
 
@@ -145,7 +101,7 @@ const struct command cmd_cluster = {
 	.summary = "show the cluster id and endpoints, or unregister a node",
 	.opts = no_opts,
 	.args_size = 1,
-	.subs = cluster_subs,
+	.verbs = cluster_verbs,
 	.refuse = argparse_refuse,
 	.section = SECTION_CLUSTER,
 	.examples = cluster_examples,

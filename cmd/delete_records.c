@@ -104,7 +104,7 @@ static const struct opt purge_opts[] = {
 
 const struct command cmd_topics_purge = {
 	.name = "purge",
-	.verbs = (const struct verb[]){{.object = "topic"}, {0}},
+	.object = "topic",
 	.summary = "delete the records of topics, and keep the topics",
 	.examples = EXAMPLES({"kavka topics purge orders --dry-run", "show the new start offsets"},
 			     {"kavka topics purge orders --before 7d", "keep the last week"},

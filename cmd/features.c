@@ -90,30 +90,21 @@ static const struct opt mapping_opts[] = {
 };
 static const struct opt depends_opts[] = {OPTS_FEATURES, OPT_FEATURE("name=level"), OPT_END};
 
-#define SUB(id, called, text) \
-	static const struct command features_##id##_command = { \
-		.name = called, \
-		.dialect = ARGPARSE, \
-		.summary = text, \
-		.opts = id##_opts, \
-		.args_size = sizeof(struct features_args), \
-		.run = features_##id##_run, \
-		.refuse = features_refuse}
+#define SUB(label, rows, function, ...) \
+	VERB(label, .opts = (rows), .run = (function), .dialect = ARGPARSE, \
+	     .args_size = sizeof(struct features_args), .refuse = features_refuse, __VA_ARGS__)
 
-SUB(describe, "describe", "show the supported and finalized feature levels");
-SUB(upgrade, "upgrade", "upgrade feature levels");
-SUB(downgrade, "downgrade", "downgrade feature levels");
-SUB(disable, "disable", "disable features");
-SUB(mapping, "version-mapping", "show the feature levels of a release version");
-SUB(depends, "feature-dependencies", "show the dependencies of feature levels");
-
-static const struct command *const features_subs[] = {
-	&features_describe_command,
-	&features_upgrade_command,
-	&features_downgrade_command,
-	&features_disable_command,
-	&features_mapping_command,
-	&features_depends_command,
+static const struct command *const features_verbs[] = {
+	SUB("describe", describe_opts, features_describe_run,
+	    .summary = "show the supported and finalized feature levels"),
+	SUB("upgrade", upgrade_opts, features_upgrade_run, .summary = "upgrade feature levels"),
+	SUB("downgrade", downgrade_opts, features_downgrade_run,
+	    .summary = "downgrade feature levels"),
+	SUB("disable", disable_opts, features_disable_run, .summary = "disable features"),
+	SUB("version-mapping", mapping_opts, features_mapping_run,
+	    .summary = "show the feature levels of a release version"),
+	SUB("feature-dependencies", depends_opts, features_depends_run,
+	    .summary = "show the dependencies of feature levels"),
 	NULL,
 };
 
@@ -131,7 +122,7 @@ const struct command cmd_features = {
 	.summary = "describe, upgrade or downgrade feature levels",
 	.opts = features_opts,
 	.args_size = sizeof(struct features_args),
-	.subs = features_subs,
+	.verbs = features_verbs,
 	.refuse = features_refuse,
 	.section = SECTION_CLUSTER,
 	.examples = features_examples,

@@ -63,11 +63,6 @@ static const struct opt offsets_opts[] = {
 	OPT_END,
 };
 
-static const struct verb offsets_verbs[] = {
-	{.object = "topic"},
-	{0},
-};
-
 static const struct example offsets_examples[] = {
 	{"kavka offsets orders", "the end offset of each partition"},
 	{"kavka offsets orders --time earliest", "the start offset of each partition"},
@@ -84,7 +79,7 @@ const struct command cmd_offsets = {
 	.name = "offsets",
 	.alias = "kafka-get-offsets",
 	.java_class = "GetOffsetShell",
-	.verbs = offsets_verbs,
+	.object = "topic",
 	.dialect = JOPT,
 	.summary = "show partition offsets",
 	.intro = "An interactive shell for getting topic-partition offsets.",

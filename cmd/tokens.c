@@ -3,6 +3,7 @@
 #include "cmd/cli/connect.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/verb.h"
 
 #include "client/client.h"
 #include "output/json_out.h"
@@ -13,11 +14,11 @@
 #include <time.h>
 
 static int tokens_run(struct run *run, void *args);
+static verb_fn tokens_create, tokens_renew, tokens_expire, tokens_describe;
 
 struct tokens_args {
 	struct cluster_args cluster;
 	struct output_args output;
-	bool create, renew, expire, describe;
 	struct opt_list owners, renewers;
 	int64_t max_life_ms, renew_ms, expiry_ms;
 	const char *hmac;
@@ -28,12 +29,10 @@ static const struct opt tokens_opts[] = {
 	OPTS_CLUSTER,
 	OPTS_ADMIN,
 	OPTS_OUTPUT,
-	{"create", OPT_FLAG, AT(create),
-	 .help = "Create a delegation token for the authenticated user."},
-	{"renew", OPT_FLAG, AT(renew), .help = "Renew a token."},
-	{"expire", OPT_FLAG, AT(expire), .help = "Expire a token, immediately or after a period."},
-	{"describe", OPT_FLAG, AT(describe),
-	 .help = "Describe the tokens that the user is authorized to see."},
+	{"create", OPT_VERB, .help = "Create a delegation token for the authenticated user."},
+	{"renew", OPT_VERB, .help = "Renew a token."},
+	{"expire", OPT_VERB, .help = "Expire a token, immediately or after a period."},
+	{"describe", OPT_VERB, .help = "Describe the tokens that the user is authorized to see."},
 	{"owner-principal", OPT_LIST, AT(owners), .arg = "Type:name",
 	 .help = "The owner of the tokens to describe or create; may be repeated."},
 	{"renewer-principal", OPT_LIST, AT(renewers), .arg = "Type:name",
@@ -51,22 +50,25 @@ static const struct opt tokens_opts[] = {
 	OPT_END,
 };
 
-static const struct verb tokens_verbs[] = {
-	{"create add new", "create", "owner-principal", .operands = "[owner]",
-	 .summary = "create a delegation token",
-	 .options = "renewer-principal max-life-time-period",
-	 .examples = EXAMPLES({"kavka tokens create", "a token of the authenticated user"})},
-	{"renew", "renew", "hmac", .operands = "hmac", .summary = "renew a token",
-	 .options = "hmac renew-time-period",
-	 .examples =
-		 EXAMPLES({"kavka tokens renew --hmac SECRET", "for the broker's default period"})},
-	{"expire delete", "expire", "hmac", .operands = "hmac", .summary = "expire a token",
-	 .options = "hmac expiry-time-period",
-	 .examples = EXAMPLES({"kavka tokens expire --hmac SECRET", "expire it immediately"})},
-	{"describe list", "describe", "owner-principal", .operands = "[owner ...]",
-	 .summary = "describe tokens", .options = "",
-	 .examples = EXAMPLES({"kavka tokens list", "list your tokens"})},
-	{0},
+static const struct command *const tokens_verbs[] = {
+	VERB("create", .also = "add new", .flag = "create", .act = tokens_create,
+	     .object = "owner-principal", .words = "[owner]",
+	     .summary = "create a delegation token",
+	     .options = "renewer-principal max-life-time-period",
+	     .examples = EXAMPLES({"kavka tokens create", "a token of the authenticated user"})),
+	VERB("renew", .flag = "renew", .act = tokens_renew, .object = "hmac", .words = "hmac",
+	     .summary = "renew a token", .options = "hmac renew-time-period",
+	     .examples = EXAMPLES(
+		     {"kavka tokens renew --hmac SECRET", "for the broker's default period"})),
+	VERB("expire", .also = "delete", .flag = "expire", .act = tokens_expire, .object = "hmac",
+	     .words = "hmac", .summary = "expire a token", .options = "hmac expiry-time-period",
+	     .ignores = "renewer-principal",
+	     .examples = EXAMPLES({"kavka tokens expire --hmac SECRET", "expire it immediately"})),
+	VERB("describe", .also = "list", .flag = "describe", .act = tokens_describe,
+	     .is_read_only = true, .object = "owner-principal", .words = "[owner ...]",
+	     .summary = "describe tokens", .ignores = "renewer-principal",
+	     .examples = EXAMPLES({"kavka tokens list", "list your tokens"})),
+	NULL,
 };
 
 static const struct example tokens_examples[] = {
@@ -229,8 +231,9 @@ static const char *list_text(struct arena *a, const struct opt_list *list)
 	return arena_printf(a, "%s]", text);
 }
 
-static int tokens_create(struct tokens *c, struct err *err)
+static int tokens_create(void *ctx, struct err *err)
 {
+	struct tokens *c = ctx;
 	const struct tokens_args *args = c->args;
 	struct create_delegation_token_request *request =
 		WIRE_NEW(c->arena, create_delegation_token_request);
@@ -285,8 +288,9 @@ static int tokens_create(struct tokens *c, struct err *err)
 	return 0;
 }
 
-static int tokens_renew(struct tokens *c, struct err *err)
+static int tokens_renew(void *ctx, struct err *err)
 {
+	struct tokens *c = ctx;
 	struct renew_delegation_token_request *request =
 		WIRE_NEW(c->arena, renew_delegation_token_request);
 	struct renew_delegation_token_response *r = NULL;
@@ -309,8 +313,9 @@ static int tokens_renew(struct tokens *c, struct err *err)
 	return 0;
 }
 
-static int tokens_expire(struct tokens *c, struct err *err)
+static int tokens_expire(void *ctx, struct err *err)
 {
+	struct tokens *c = ctx;
 	struct expire_delegation_token_request *request =
 		WIRE_NEW(c->arena, expire_delegation_token_request);
 	struct expire_delegation_token_response *r = NULL;
@@ -333,8 +338,9 @@ static int tokens_expire(struct tokens *c, struct err *err)
 	return 0;
 }
 
-static int tokens_describe(struct tokens *c, struct err *err)
+static int tokens_describe(void *ctx, struct err *err)
 {
+	struct tokens *c = ctx;
 	const struct opt_list *owners = &c->args->owners;
 	struct describe_delegation_token_request *request =
 		WIRE_NEW(c->arena, describe_delegation_token_request);
@@ -372,36 +378,26 @@ static int tokens_check(struct tokens *c, struct err *err)
 {
 	const struct run *run = c->run;
 	const struct tokens_args *args = c->args;
-	int rc = 0;
+	int rc = verb_require_one(run,
+				  "Command must include exactly one action: --create, --renew, "
+				  "--expire or --describe",
+				  err);
 
-	if (opt_given_count(run, "create renew expire describe") != 1)
-		return err_set(err, E_USAGE,
-			       "Command must include exactly one action: --create, --renew, "
-			       "--expire or --describe");
-	if (run->is_apache)
+	if (rc == 0 && run->is_apache)
 		rc = opt_require(run, "command-config", err);
-	if (rc == 0 && args->create && run->is_apache)
+	if (rc == 0 && verb_is(run, "create") && run->is_apache)
 		rc = opt_require(run, "max-life-time-period", err);
-	if (rc == 0 && (args->renew || args->expire))
+	if (rc == 0 && verb_is(run, "renew expire"))
 		rc = opt_require(run, "hmac", err);
-	if (rc == 0 && args->renew && run->is_apache)
+	if (rc == 0 && verb_is(run, "renew") && run->is_apache)
 		rc = opt_require(run, "renew-time-period", err);
-	if (rc == 0 && args->expire && run->is_apache)
+	if (rc == 0 && verb_is(run, "expire") && run->is_apache)
 		rc = opt_require(run, "expiry-time-period", err);
-	if (rc == 0 && args->create)
-		rc = opt_conflict(run, "create", "hmac renew-time-period expiry-time-period", err);
-	if (rc == 0 && args->renew)
-		rc = opt_conflict(run, "renew",
-				  "renewer-principal max-life-time-period expiry-time-period "
-				  "owner-principal",
-				  err);
-	if (rc == 0 && args->expire)
-		rc = opt_conflict(run, "expire",
-				  "max-life-time-period renew-time-period owner-principal", err);
-	if (rc == 0 && args->describe)
-		rc = opt_conflict(run, "describe",
-				  "renew-time-period max-life-time-period hmac expiry-time-period",
-				  err);
+	if (rc == 0)
+		rc = verb_check(run, VERB_FIRST, err);
+	/* A token is selected by its HMAC or by its owner. */
+	if (rc == 0 && args->hmac && args->owners.count > 0)
+		rc = opt_conflict_error(run, run->verb->flag, "owner-principal", err);
 	if (rc == 0 && args->hmac && base64_decode(c->arena, str_of(args->hmac), &c->hmac) < 0)
 		rc = err_set(err, E_USAGE, "--hmac: expected a token's HMAC in base64");
 	return rc < 0 ? rc : output_format(&args->output, &c->format, err);
@@ -417,15 +413,12 @@ static int tokens_run(struct run *run, void *data)
 
 	if (rc < 0)
 		return help_usage(run, &err);
-	if (args->describe)
+	if (verb_is(run, "describe"))
 		output_for_reader(run, &args->output, &c.format);
 	rc = connect_admin(&connection, &args->cluster, &err);
 	c.client = connection.client;
 	if (rc == 0)
-		rc = args->create   ? tokens_create(&c, &err)
-		     : args->renew  ? tokens_renew(&c, &err)
-		     : args->expire ? tokens_expire(&c, &err)
-				    : tokens_describe(&c, &err);
+		rc = run->verb->act(&c, &err);
 	connect_close(&connection);
 
 	int code = rc < 0 ? help_failure(run, &err) : EXIT_OK;

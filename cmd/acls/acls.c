@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 static int acls_run(struct run *run, void *args);
+static verb_fn acls_list, acls_add, acls_remove;
 
 #define AT(field) offsetof(struct acls_args, field)
 
@@ -31,9 +32,9 @@ static const struct opt acls_opts[] = {
 	 .flags = OPT_OLD, .help = "zookeeper.connect=HOST:PORT selects the controller."},
 	{"authorizer", OPT_STRING, AT(authorizer), .arg = "class", .flags = OPT_OLD,
 	 .needs = "authorizer-properties", .help = "One of Kafka's ZooKeeper-based authorizers."},
-	{"list", OPT_FLAG, AT(list), .help = "List the ACLs of the given resources, or all ACLs."},
-	{"add", OPT_FLAG, AT(add), .help = "Add ACLs."},
-	{"remove", OPT_FLAG, AT(remove),
+	{"list", OPT_VERB, .help = "List the ACLs of the given resources, or all ACLs."},
+	{"add", OPT_VERB, .help = "Add ACLs."},
+	{"remove", OPT_VERB,
 	 .help = "Remove the ACLs of the given principals, or all ACLs of the resource."},
 	{"topic", OPT_LIST, AT(topics), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
 	 .flags = OPT_OWN_BRIEF, .help = "The topic, '*' for all; may be repeated."},
@@ -82,29 +83,32 @@ static const struct opt acls_opts[] = {
 	OPT_END,
 };
 
-static const struct verb acls_verbs[] = {
-	{"list ls show describe get", "list", "topic", .operands = "[topic ...]",
-	 .summary = "list ACLs", .options = "principal",
-	 .most_used = "principal group cluster resource-pattern-type json",
-	 .examples = EXAMPLES({"kavka acls list orders", "list the ACLs of a topic"})},
-	{"add create grant", "add", "topic", .operands = "[topic ...]", .summary = "add ACLs",
-	 .options = "allow-principal deny-principal allow-host deny-host operation producer "
-		    "consumer idempotent",
-	 .most_used = "allow-principal deny-principal operation producer consumer group cluster"
-		      " resource-pattern-type",
-	 .examples =
-		 EXAMPLES({"kavka acls add orders --allow-principal User:alice --operation Read",
-			   "allow reading"})},
-	{"remove rm delete revoke", "remove", "topic", .operands = "[topic ...]",
-	 .summary = "remove ACLs",
-	 .options = "allow-principal deny-principal allow-host deny-host operation producer "
-		    "consumer idempotent",
-	 .most_used = "allow-principal deny-principal operation producer consumer group cluster"
-		      " resource-pattern-type force",
-	 .examples = EXAMPLES({"kavka acls list orders", "list the ACLs of a topic"},
+static const struct command *const acls_verbs[] = {
+	VERB("list", .also = "ls show describe get", .flag = "list", .act = acls_list,
+	     .is_read_only = true, .object = "topic", .words = "[topic ...]",
+	     .summary = "list ACLs", .options = "principal", .ignores = "operation",
+	     .most_used = "principal group cluster resource-pattern-type json",
+	     .examples = EXAMPLES({"kavka acls list orders", "list the ACLs of a topic"})),
+	VERB("add", .also = "create grant", .flag = "add", .act = acls_add, .object = "topic",
+	     .words = "[topic ...]", .summary = "add ACLs",
+	     .options = "allow-principal deny-principal allow-host deny-host operation producer "
+			"consumer idempotent",
+	     .most_used = "allow-principal deny-principal operation producer consumer group "
+			  "cluster resource-pattern-type",
+	     .examples = EXAMPLES(
+		     {"kavka acls add orders --allow-principal User:alice --operation Read",
+		      "allow reading"})),
+	VERB("remove", .also = "rm delete revoke", .flag = "remove", .act = acls_remove,
+	     .object = "topic", .words = "[topic ...]", .summary = "remove ACLs",
+	     .options = "allow-principal deny-principal allow-host deny-host operation producer "
+			"consumer idempotent",
+	     .most_used = "allow-principal deny-principal operation producer consumer group "
+			  "cluster resource-pattern-type force",
+	     .examples =
+		     EXAMPLES({"kavka acls list orders", "list the ACLs of a topic"},
 			      {"kavka acls remove orders --allow-principal User:alice --producer",
-			       "revoke producer access"})},
-	{0},
+			       "revoke producer access"})),
+	NULL,
 };
 
 static const struct example acls_examples[] = {
@@ -147,6 +151,7 @@ const struct command cmd_acls = {
 struct acls {
 	struct run *run;
 	const struct acls_args *args;
+	struct wanted_list wanted;
 	struct admin_batch batch;
 	enum output_format format;
 	struct grid grid;
@@ -191,18 +196,28 @@ static int check_servers(const struct run *run, const struct acls_args *args, st
 	return 0;
 }
 
+/* Apache's tool has messages of its own for two options. */
+static int check_verb(const struct run *run, const struct acls_args *args, struct err *err)
+{
+	int rc = verb_check(run, VERB_FIRST, err);
+
+	if (rc < 0 && run->verb_word)
+		return rc;
+	if (args->principals.count > 0 && !verb_is(run, "list"))
+		return err_set(err, E_USAGE,
+			       "The --principal option is only available if --list is set");
+	if (args->idempotent && !args->producer)
+		return err_set(err, E_USAGE,
+			       "The --idempotent option is only available if --producer is set");
+	return rc;
+}
+
 static int check_roles(const struct acls_args *args, struct err *err)
 {
 	bool has_topic = args->topics.count > 0, has_group = args->groups.count > 0;
 
-	if (args->principals.count > 0 && !args->list)
-		return err_set(err, E_USAGE,
-			       "The --principal option is only available if --list is set");
 	if (args->producer && !has_topic)
 		return err_set(err, E_USAGE, "With --producer you must specify a --topic");
-	if (args->idempotent && !args->producer)
-		return err_set(err, E_USAGE,
-			       "The --idempotent option is only available if --producer is set");
 	if (args->consumer &&
 	    (!has_topic || !has_group ||
 	     (!args->producer && (args->of_cluster || args->transactional_ids.count > 0))))
@@ -216,16 +231,14 @@ static int acls_check(const struct run *run, const struct acls_args *args, struc
 {
 	int rc = check_servers(run, args, err);
 
-	if (rc == 0 && args->list + args->add + args->remove != 1)
-		rc = err_set(err, E_USAGE,
-			     run->is_apache ? "Command must include exactly one action: --list, "
-					      "--add, --remove. "
-					    : "one of --list, --add, --remove is required");
 	if (rc == 0)
-		rc = opt_conflict(run, "list",
-				  "producer consumer allow-host allow-principal deny-host "
-				  "deny-principal",
-				  err);
+		rc = verb_require_one(run,
+				      run->is_apache ? "Command must include exactly one action: "
+						       "--list, --add, --remove. "
+						     : "one of --list, --add, --remove is required",
+				      err);
+	if (rc == 0)
+		rc = check_verb(run, args, err);
 	if (rc == 0)
 		rc = opt_conflict(run, "producer", "operation deny-principal deny-host", err);
 	if (rc == 0)
@@ -233,14 +246,13 @@ static int acls_check(const struct run *run, const struct acls_args *args, struc
 	return rc < 0 ? rc : check_roles(args, err);
 }
 
-static int check_wanted(const struct acls_args *args, const struct wanted_list *wanted,
-			struct err *err)
+static int check_wanted(const struct run *run, const struct wanted_list *wanted, struct err *err)
 {
 	int8_t pattern = wanted->count > 0 ? wanted->items[0].resource.pattern_type : ACL_LITERAL;
 
-	if (args->list)
+	if (verb_is(run, "list"))
 		return 0;
-	if (args->add && pattern != ACL_LITERAL && pattern != ACL_PREFIXED)
+	if (verb_is(run, "add") && pattern != ACL_LITERAL && pattern != ACL_PREFIXED)
 		return err_set(err, E_USAGE,
 			       "A '--resource-pattern-type' value of '%s' is not valid when adding "
 			       "acls.",
@@ -250,7 +262,7 @@ static int check_wanted(const struct acls_args *args, const struct wanted_list *
 			       "You must provide at least one resource: --topic <topic> or "
 			       "--cluster or --group <group> or --delegation-token <Delegation "
 			       "Token ID>");
-	if (args->add && wanted->items[0].entry_count == 0)
+	if (verb_is(run, "add") && wanted->items[0].entry_count == 0)
 		return err_set(err, E_USAGE,
 			       "You must specify one of: --allow-principal, --deny-principal when "
 			       "trying to add ACLs.");
@@ -408,8 +420,10 @@ static int describe_await(struct acls *c, struct call *call, struct acl_list *li
 	return 0;
 }
 
-static int acls_list(struct acls *c, const struct wanted_list *wanted, struct err *err)
+static int acls_list(void *ctx, struct err *err)
 {
+	struct acls *c = ctx;
+	const struct wanted_list *wanted = &c->wanted;
 	static const char *const titles[] = {"RESOURCE", "NAME",      "PRINCIPAL",
 					     "",         "OPERATION", "FROM"};
 	const struct acl any = ACL_FILTER_ALL;
@@ -538,8 +552,10 @@ static int add_report(struct acls *c, const struct wanted *w, const struct addit
 }
 
 /* Every request that was sent is reported, also after a failure. Returns the first error. */
-static int acls_add(struct acls *c, const struct wanted_list *wanted, struct err *err)
+static int acls_add(void *ctx, struct err *err)
 {
+	struct acls *c = ctx;
+	const struct wanted_list *wanted = &c->wanted;
 	struct addition *adds = arena_array(&c->run->arena, wanted->count + 1, sizeof(*adds));
 	struct call **described = describe_start_all(c, wanted);
 	int rc = 0;
@@ -655,8 +671,10 @@ static int remove_all(struct acls *c, const struct wanted *items, size_t count, 
 }
 
 /* Asks for confirmation, except with --force or, under kavka's name, without a terminal. */
-static int acls_remove(struct acls *c, const struct wanted_list *wanted, struct err *err)
+static int acls_remove(void *ctx, struct err *err)
 {
+	struct acls *c = ctx;
+	const struct wanted_list *wanted = &c->wanted;
 	int rc = 0;
 
 	if (c->args->force || (!c->run->is_apache && !isatty(STDIN_FILENO)))
@@ -696,7 +714,6 @@ static int acls_run(struct run *run, void *data)
 	struct acls_args *args = data;
 	struct acls c = {.run = run, .args = args};
 	struct connection connection = {0};
-	struct wanted_list wanted;
 	struct err err = {0};
 	int rc = take_authorizer(args, &err);
 
@@ -705,24 +722,19 @@ static int acls_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = output_format(&args->output, &c.format, &err);
 	if (rc == 0)
-		rc = acls_wanted(run, args, &wanted, &err);
+		rc = acls_wanted(run, args, &c.wanted, &err);
 	if (rc == 0)
-		rc = check_wanted(args, &wanted, &err);
+		rc = check_wanted(run, &c.wanted, &err);
 	if (rc == E_USAGE)
 		return help_usage(run, &err);
-	if (args->list)
+	if (verb_is(run, "list"))
 		output_for_reader(run, &args->output, &c.format);
 	if (rc == 0)
 		rc = connect_admin(&connection, &args->cluster, &err);
 	if (rc < 0)
 		return acls_failure(run, &err);
 	admin_batch_init(&c.batch, connection.client, false);
-	if (args->list)
-		rc = acls_list(&c, &wanted, &err);
-	else if (args->add)
-		rc = acls_add(&c, &wanted, &err);
-	else
-		rc = acls_remove(&c, &wanted, &err);
+	rc = run->verb->act(&c, &err);
 	admin_batch_fini(&c.batch);
 	connect_close(&connection);
 	return rc < 0 ? acls_failure(run, &err) : EXIT_OK;

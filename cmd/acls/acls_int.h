@@ -5,13 +5,14 @@
 
 #include "cmd/cli/connect.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/verb.h"
 
 #include "wire/acl.h"
 
 struct acls_args {
 	struct cluster_args cluster;
 	struct output_args output;
-	bool list, add, remove, force;
+	bool force;
 	struct opt_list topics, groups, transactional_ids, tokens, users;
 	bool of_cluster;
 	const char *pattern;

@@ -69,7 +69,8 @@ static uint32_t operations_of(const struct acls_args *args)
 static int check_operation_names(const struct run *run, const struct acls_args *args,
 				 struct err *err)
 {
-	for (unsigned i = 0; !run->is_apache && !args->list && i < args->operations.count; i++) {
+	for (unsigned i = 0; !run->is_apache && !verb_is(run, "list") && i < args->operations.count;
+	     i++) {
 		const char *name = args->operations.items[i];
 
 		if (operation_of(name) == 0)
@@ -125,7 +126,7 @@ static int add_entries(struct run *run, struct wanted *w, uint32_t operations,
 	const struct opt_list hosts = given_hosts->count > 0 ? *given_hosts : ANY_HOST;
 	size_t max = (size_t)principals->count * hosts.count * ACL_OPERATION_COUNT;
 	struct acl *all = arena_array(&run->arena, w->entry_count + max, sizeof(*all));
-	bool should_warn = !run->is_apache && opt_given(run, "add");
+	bool should_warn = !run->is_apache && verb_is(run, "add");
 
 	if (w->entry_count > 0)
 		memcpy(all, w->entries, w->entry_count * sizeof(*all));
@@ -169,7 +170,7 @@ static int add_resource(struct run *run, const struct acls_args *args, struct wa
 	if (operations == 0)
 		return 0;
 	/* No resource has an empty name, but the wildcard ACLs would match it. */
-	if (!run->is_apache && args->remove && resource->name.len == 0 &&
+	if (!run->is_apache && verb_is(run, "remove") && resource->name.len == 0 &&
 	    resource->pattern_type == ACL_MATCH)
 		return err_set(err, E_USAGE, "the resource name is empty");
 	*w = (struct wanted){.resource = *resource};
@@ -189,7 +190,7 @@ static int add_resource(struct run *run, const struct acls_args *args, struct wa
  * options that would select fewer. */
 static int check_removal(const struct run *run, const struct acls_args *args, struct err *err)
 {
-	if (run->is_apache || !args->remove ||
+	if (run->is_apache || !verb_is(run, "remove") ||
 	    args->allow_principals.count + args->deny_principals.count > 0)
 		return 0;
 	if (operations_of(args) == 1u << ACL_ALL &&
@@ -203,7 +204,7 @@ static int check_removal(const struct run *run, const struct acls_args *args, st
 /* These options are ignored, as by Apache's tool, so the ACLs differ from those named. */
 static void warn_ignored(const struct run *run, const struct acls_args *args, int8_t pattern)
 {
-	if (run->is_apache || args->list)
+	if (run->is_apache || verb_is(run, "list"))
 		return;
 	if (args->allow_hosts.count > 0 && args->allow_principals.count == 0)
 		output_note(run, "warning: --allow-host is ignored without --allow-principal");

@@ -40,8 +40,6 @@ static const struct opt apply_opts[] = {
 	OPT_END,
 };
 
-static const struct verb apply_verbs[] = {{.object = "file"}, {0}};
-
 static const struct example apply_examples[] = {
 	{"kavka apply cluster.yaml", "apply the differences"},
 	{"kavka apply cluster.yaml --dry-run", "only show the plan; exit 8 on drift"},
@@ -56,7 +54,7 @@ static const struct opt_group apply_opt_groups[] = {
 
 const struct command cmd_apply = {
 	.name = "apply",
-	.verbs = apply_verbs,
+	.object = "file",
 	.summary = "make the cluster match a YAML or JSON file",
 	.section = SECTION_CLUSTER,
 	.examples = apply_examples,

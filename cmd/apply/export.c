@@ -27,8 +27,6 @@ static const struct opt export_opts[] = {
 	OPT_END,
 };
 
-static const struct verb export_verbs[] = {{.object = "topic"}, {0}};
-
 static const struct example export_examples[] = {
 	{"kavka export > cluster.yaml", "topics, ACLs, quotas and broker configs"},
 	{"kavka export 'orders.*'", "some topics and their ACLs"},
@@ -40,7 +38,7 @@ static const struct opt_group export_opt_groups[] = {{"Content", "topic only"}, 
 
 const struct command cmd_export = {
 	.name = "export",
-	.verbs = export_verbs,
+	.object = "topic",
 	.summary = "print topics, ACLs, quotas and broker configs as YAML",
 	.section = SECTION_CLUSTER,
 	.examples = export_examples,

@@ -35,6 +35,7 @@ enum opt_type {
 	OPT_OPTIONAL, /* const char *, NULL if given without a value (see opt_given) */
 	OPT_INT,      /* int64_t within min..max */
 	OPT_LIST,     /* struct opt_list: may be repeated */
+	OPT_VERB,     /* a flag without a field: it selects the verb whose `flag` it is */
 	OPT_GONE,     /* of old releases: refused, `help` says what to use instead */
 	OPT_TYPE_COUNT,
 };
@@ -65,6 +66,8 @@ enum opt_flag {
 	OPT_OLD = 2,       /* accepted, but not shown: a spelling of old releases */
 	OPT_OWN = 4,       /* kavka's own: Apache's tool has none */
 	OPT_OWN_BRIEF = 8, /* only its one-letter name is kavka's own */
+	/* Without a verb that takes it, the parser refuses it, ahead of verb_check(). */
+	OPT_NEEDS_VERB = 16,
 };
 
 struct opt {
@@ -80,6 +83,8 @@ struct opt {
 	const char *words; /* COMPLETE_WORDS: separated by blanks */
 	const char *old;   /* old spellings of the name, separated by blanks */
 	const char *needs; /* given only together with one of these (blanks) */
+	/* OPT_NEEDS_VERB: the verb that the error suggests. NULL: the first that takes it. */
+	const char *main_verb;
 	/* Instead of `complete`: lists values that only the command knows. */
 	void (*offer_values)(struct arena *arena, offer_fn *offer, void *ctx);
 	enum complete complete;
@@ -96,23 +101,11 @@ struct config_def;
 struct out;
 struct run;
 
-/* Under kavka's names an action may be a word: `kavka topics create orders` means
- * `kavka topics --create --topic orders`. The row provides the verb's parsing, help, completion and
- * manual entry (verb.h). A command with a single action has one row, with only an `object`. */
-struct verb {
-	const char *words;    /* its name, then synonyms, separated by blanks */
-	const char *action;   /* the flag that it sets; several verbs may share one */
-	const char *object;   /* the option that receives its operands; NULL ends a table */
-	const char *operands; /* for the usage line: "topic ..." */
-	const char *summary;  /* one line, lower case */
-	/* Its options, separated by blanks. An option that no verb names belongs to all. */
-	const char *options;
-	const char *most_used; /* those that -h shows; NULL: all of `options` */
-	/* The first is suggested after a usage error, so it must destroy nothing. */
-	const struct example *examples;
-	/* Instead of `action` and the fields after `object`: a subcommand with its own table. */
-	const struct command *command;
-};
+/* A verb's handler. `ctx` is what its command's `run` has prepared, such as a connection. */
+typedef int verb_fn(void *ctx, struct err *err);
+
+/* A row of a command's `verbs`: its name, then other fields of struct command. */
+#define VERB(...) (&(const struct command){.name = __VA_ARGS__})
 
 #define EXAMPLES(...) ((const struct example[]){__VA_ARGS__, {0}})
 
@@ -151,6 +144,7 @@ enum section {
 	SECTION_COUNT,
 };
 
+/* A command, or one of its verbs (verb.h). */
 struct command {
 	const char *name;       /* as in `kavka NAME` */
 	const char *alias;      /* Apache's name of it, NULL: none */
@@ -158,14 +152,15 @@ struct command {
 	/* More of Apache's tools whose work it does, NULL-terminated. Each has a table of its own
 	 * and is found by its alias only. */
 	const struct command *const *aliases;
-	const char *also;         /* its other names behind `kavka`, separated by blanks */
-	const struct verb *verbs; /* ended by a row of zeros; NULL: none */
+	const char *also; /* its other names behind `kavka`, separated by blanks */
+	const struct command *const *verbs; /* NULL-terminated; NULL: none */
 	enum dialect dialect;
 	bool fails_fast;     /* Apache's tool does not wait for a broker to start */
 	bool is_own;         /* a subcommand that does not exist under Apache's name */
 	const char *summary; /* one line, lower case */
 	enum section section;
-	const struct example *examples; /* NULL: none */
+	/* NULL: none. A verb's first one follows a usage error, so it must destroy nothing. */
+	const struct example *examples;
 	const struct first_step *first_steps; /* NULL: none */
 	const struct opt_group *opt_groups;   /* options in no group follow */
 	/* The options that -h shows, separated by blanks. NULL: all of the command's own. */
@@ -173,6 +168,7 @@ struct command {
 	const char *intro;      /* Apache's sentence above the help */
 	const char *intro_bare; /* the same when there is no argument at all, if it differs */
 	const char *words;      /* what stands behind the options in usage, NULL: no words */
+	const char *object;     /* under kavka's name, the option that receives the operands */
 	enum complete complete_words;
 	/* Instead of complete_words: lists words that only the command knows. */
 	void (*offer_words)(struct arena *arena, offer_fn *offer, void *ctx);
@@ -183,11 +179,20 @@ struct command {
 	const char *man_mark;
 	const struct opt *opts;
 	size_t args_size;
-	const struct command *const *subs;       /* NULL-terminated subcommands; then run is NULL */
-	int (*run)(struct run *run, void *args); /* returns the exit code */
+	/* Returns the exit code. NULL if all its verbs are subcommands. */
+	int (*run)(struct run *run, void *args);
 	/* Under Apache's name: tells what the parser refused and returns the exit code, where
 	 * Apache's tool does it in a way of its own. NULL: help_usage(). */
 	int (*refuse)(const struct run *run, const struct err *err);
+
+	/* A verb that shares its command's `opts` and `run` has these instead. */
+	verb_fn *act;
+	const char *flag; /* the OPT_VERB option that selects it, or an earlier row; may be NULL */
+	/* Its options, separated by blanks. An option that no verb names belongs to all. */
+	const char *options;
+	/* Other verbs' options that are no error, because a release has accepted them. */
+	const char *ignores;
+	bool is_read_only; /* otherwise grading and the web UI take it for a change */
 };
 
 enum exit_code {
@@ -212,9 +217,11 @@ struct run {
 	char **argv;        /* as given, behind the command's name */
 	const char **words; /* arguments that belong to no option */
 	unsigned word_count;
-	unsigned *given; /* how often each row of the table was given */
-	const struct verb *verb; /* NULL unless the action was given as a word */
-	int verb_index;          /* of that word in argv */
+	unsigned *given;            /* how often each row of the table was given */
+	const struct command *verb; /* selected by a word or a flag, or implied; NULL: none */
+	const char *verb_word;      /* as typed; NULL unless a word selected it */
+	int verb_index;             /* of that word in argv */
+	bool has_warned_of_option;  /* the command itself has reported verb_foreign_option() */
 	bool wants_help, wants_version;
 	bool wants_short_help; /* -h rather than --help */
 	bool is_quiet;
@@ -235,7 +242,8 @@ int frame_main(const struct command *const *table, int argc, char **argv);
  * if there is none. */
 const struct command *command_find(const char *name);
 const struct command *command_find_alias(const char *name);
-const struct command *command_find_sub(const struct command *command, const char *name);
+/* By name, in a NULL-terminated table, which may be NULL. */
+const struct command *command_find_in(const struct command *const *table, const char *name);
 /* By the Java class of Apache's tool, in any package; NULL if there is none. */
 const struct command *command_find_class(const char *class);
 
@@ -243,18 +251,13 @@ const struct command *command_find_class(const char *class);
 
 /* Parses `argv` (without the command's name) into `args`, which has command->args_size bytes.
  * Returns 0 or E_USAGE with the message in the words of the dialect (is_apache) or of kavka.
- * It also fails at a verb with a `command`, which the caller may run instead: see run->verb. */
+ * It also fails at a subcommand, which the caller may run instead: see run->verb. */
 MUST_USE int opt_parse(struct run *run, int argc, char **argv, void *args, struct err *err);
 
 /* Was this option of the table given? The name must be in the table. */
 bool opt_given(const struct run *run, const char *name);
 /* How many of these (separated by blanks) were given. */
 unsigned opt_given_count(const struct run *run, const char *names);
-
-/* The row of the verb, or NULL. */
-const struct verb *verb_find(const struct command *command, const char *word);
-/* The row of the action that was given, or of the command's only action; or NULL. */
-const struct verb *verb_given(const struct run *run);
 
 /* The row with this long name or old spelling (of `len` bytes), or NULL. */
 const struct opt *opt_find(const struct opt *rows, const char *name, size_t len);
@@ -266,6 +269,8 @@ bool word_in(const char *list, const char *name, size_t len);
 MUST_USE int opt_require(const struct run *run, const char *name, struct err *err);
 MUST_USE int opt_conflict(const struct run *run, const char *name, const char *others,
 			  struct err *err);
+/* The error of opt_conflict(), for two options or flags of verbs. */
+int opt_conflict_error(const struct run *run, const char *name, const char *other, struct err *err);
 
 /* Test builds: the first bad row of a command's table (duplicate name, range without numbers, help
  * missing ...), 0 or E_INVALID. */

@@ -228,8 +228,8 @@ static void complete_table(struct completion *c, const struct command *const *ta
 /* One spelling of each verb: the first that fits. */
 static void complete_verbs(struct completion *c, const struct command *command)
 {
-	for (const struct verb *v = command->verbs; v->object; v++) {
-		const char *word = v->words;
+	for (const struct command *const *v = command->verbs; *v; v++) {
+		const char *word = verb_names(&c->run->arena, *v);
 
 		while (*word && strncmp(word, c->prefix, strlen(c->prefix)) != 0) {
 			word += strcspn(word, " ");
@@ -237,7 +237,7 @@ static void complete_verbs(struct completion *c, const struct command *command)
 		}
 		if (*word)
 			complete_offer(c, arena_strndup(&c->run->arena, word, strcspn(word, " ")),
-				       verb_as_command(&c->run->arena, command, v)->summary);
+				       (*v)->summary);
 	}
 }
 
@@ -263,26 +263,26 @@ static const struct command *complete_narrow(const struct completion *c,
 {
 	struct run before;
 
-	if (c->is_apache || !command_has_verbs(command))
+	if (c->is_apache || !command_runs_verbs(command))
 		return command;
 	complete_parse(c, command, &before);
 	arena_fini(&before.arena);
-	return before.verb ? verb_as_command(&c->run->arena, command, before.verb) : command;
+	return before.verb_word ? verb_as_command(&c->run->arena, command, before.verb) : command;
 }
 
 /* `kavka topics describe orders`: a verb unless the line has an action, and then its object. */
 static void complete_verb_or_object(struct completion *c, const struct command *command)
 {
 	struct run before;
-	const struct verb *verb;
+	const char *name;
 	const struct opt *object;
 
 	complete_parse(c, command, &before);
-	verb = before.is_verb_implied ? NULL : verb_given(&before);
-	object = verb ? opt_find(command->opts, verb->object, strlen(verb->object)) : NULL;
+	name = before.verb && !before.is_verb_implied ? before.verb->object : command->object;
+	object = name ? opt_find(command->opts, name, strlen(name)) : NULL;
 	if (object && object->complete == COMPLETE_CONFIG)
 		c->option = object->name;
-	if (!verb)
+	if (!object)
 		complete_verbs(c, command);
 	else if (object->complete == COMPLETE_CONFIG && c->first + 2 == c->run->word_count)
 		complete_value(c, COMPLETE_TOPIC, NULL); /* configs unset TOPIC NAME */
@@ -300,13 +300,13 @@ static void complete_word(struct completion *c, const struct command *command)
 	const struct run *run = c->run;
 	const struct command *named;
 
-	if (command->subs) {
-		complete_table(c, command->subs);
+	if (command_has_subs(command)) {
+		complete_table(c, command->verbs);
 	} else if (command == &cmd_help) {
 		named = run->word_count > 3 ? command_find(run->words[2]) : NULL;
-		if (!named || named->subs)
-			complete_table(c, named ? named->subs : commands);
-		else if (command_has_verbs(named))
+		if (!named || command_has_subs(named))
+			complete_table(c, named ? named->verbs : commands);
+		else if (command_runs_verbs(named))
 			complete_verbs(c, named);
 	} else if (command->complete_words == COMPLETE_PROFILE && run->word_count > 4 &&
 		   strstr(command->words, "key=value")) {
@@ -323,7 +323,7 @@ static void complete_word(struct completion *c, const struct command *command)
 		arena_fini(&before.arena);
 	} else if (command->complete_words != COMPLETE_NONE) {
 		complete_value(c, command->complete_words, NULL);
-	} else if (command->verbs && !c->is_apache) {
+	} else if ((command->verbs || command->object) && !c->is_apache) {
 		complete_verb_or_object(c, command);
 	} else {
 		complete_options(c, command->opts);
@@ -388,8 +388,8 @@ static int complete_run(struct run *run, void *args)
 			command = command_find_alias(run->words[1]);
 		c.first = 2;
 	}
-	if (command && command->subs && c.first + 1 < run->word_count) {
-		const struct command *sub = command_find_sub(command, run->words[c.first]);
+	if (command && command_has_subs(command) && c.first + 1 < run->word_count) {
+		const struct command *sub = verb_find(command, run->words[c.first]);
 
 		command = sub ? sub : command;
 		c.first += sub != NULL;
@@ -404,7 +404,7 @@ static void complete_write_aliases(struct out *out, const struct command *const 
 	for (unsigned i = 0; table && table[i]; i++) {
 		if (table[i]->alias)
 			out_printf(out, " %s %s.sh", table[i]->alias, table[i]->alias);
-		complete_write_aliases(out, table[i]->subs);
+		complete_write_aliases(out, table[i]->verbs);
 		complete_write_aliases(out, table[i]->aliases);
 	}
 }

@@ -30,14 +30,18 @@
 
 const struct command *const *commands;
 
+const struct command *command_find_in(const struct command *const *table, const char *name)
+{
+	for (; table && *table; table++)
+		if (strcmp((*table)->name, name) == 0 ||
+		    word_in((*table)->also, name, strlen(name)))
+			return *table;
+	return NULL;
+}
+
 const struct command *command_find(const char *name)
 {
-	for (unsigned i = 0; commands[i]; i++) {
-		if (strcmp(commands[i]->name, name) == 0 ||
-		    word_in(commands[i]->also, name, strlen(name)))
-			return commands[i];
-	}
-	return NULL;
+	return command_find_in(commands, name);
 }
 
 /* The command, subcommand or alias whose Java class or Apache name is `name`. */
@@ -50,7 +54,7 @@ static const struct command *apache_tool_in(const struct command *const *table, 
 
 		if (own && str_is(name, own))
 			return table[i];
-		sub = apache_tool_in(table[i]->subs, name, is_class);
+		sub = apache_tool_in(table[i]->verbs, name, is_class);
 		if (!sub)
 			sub = apache_tool_in(table[i]->aliases, name, is_class);
 		if (sub)
@@ -79,26 +83,15 @@ const struct command *command_find_class(const char *class)
 	return apache_tool_in(commands, str_of(dot ? dot + 1 : class), true);
 }
 
-const struct command *command_find_sub(const struct command *command, const char *name)
-{
-	for (unsigned i = 0; command->subs && command->subs[i]; i++) {
-		if (strcmp(command->subs[i]->name, name) == 0 ||
-		    word_in(command->subs[i]->also, name, strlen(name)))
-			return command->subs[i];
-	}
-	return NULL;
-}
-
 /* The verb stands first: `kavka get topics`, as kubectl has taught people, is `kavka topics get`,
  * and `kavka ls` lists topics. *at: where the command's arguments begin. */
 static const struct command *frame_verb_first(int argc, char **argv, int *at)
 {
 	const struct command *command = argc > 2 ? command_find(argv[2]) : NULL;
-	const struct verb *verb;
+	const struct command *verb;
 
 	if (argc > 2 && argv[2][0] != '-') {
-		if (!command ||
-		    (!verb_find(command, argv[1]) && !command_find_sub(command, argv[1])))
+		if (!command || !verb_find(command, argv[1]))
 			return NULL;
 		argv[2] = argv[1];
 		return command;
@@ -119,7 +112,7 @@ static int frame_unknown(struct arena *a, const char *name, int argc, char **arg
 	near_init(&near, name);
 	for (unsigned i = 0; commands[i]; i++) {
 		near_offer(&near, commands[i]->name);
-		is_verb |= verb_find(commands[i], name) != NULL;
+		is_verb |= command_runs_verbs(commands[i]) && verb_find(commands[i], name);
 	}
 	if (is_verb && hint.line)
 		print_error("kavka: '%s' is a verb, not a command. Did you mean %s?\n", name,
@@ -141,9 +134,9 @@ static void frame_unknown_sub(struct run *run, const char *name, struct err *err
 	struct near near;
 
 	near_init(&near, name);
-	for (unsigned i = 0; run->command->subs[i]; i++)
-		if (!run->is_apache || !run->command->subs[i]->is_own)
-			near_offer(&near, run->command->subs[i]->name);
+	for (unsigned i = 0; run->command->verbs[i]; i++)
+		if (!run->is_apache || !run->command->verbs[i]->is_own)
+			near_offer(&near, run->command->verbs[i]->name);
 	run->is_advised = near.best != NULL;
 	if (near.best)
 		err_set(err, E_USAGE, "unknown subcommand '%s'; did you mean %s?", name, near.best);
@@ -159,7 +152,7 @@ static int frame_help(struct run *run)
 	const char *intro = bare ? bare : run->command->intro;
 	struct out text;
 
-	if (run->verb) {
+	if (run->verb_word) {
 		run->command = verb_as_command(&run->arena, run->command, run->verb);
 		run->name = arena_printf(&run->arena, "%s %s", run->name, run->command->name);
 	}
@@ -207,7 +200,7 @@ static int frame_sub_at(const struct command *command, int argc, char **argv)
 	int at = 0;
 
 	if (argc > 0 && argv[0][0] == '-' && command->opts[0].name)
-		while (at < argc && !command_find_sub(command, argv[at]))
+		while (at < argc && !verb_find(command, argv[at]))
 			at++;
 	return at;
 }
@@ -238,6 +231,7 @@ static int frame_run_sub(struct run *run, const struct command *sub, int at, int
 	run->name = arena_printf(&run->arena, "%s %s", run->name, sub->name);
 	run->command = sub;
 	run->verb = NULL;
+	run->verb_word = NULL;
 	return frame_run(run, argc - 1, rest);
 }
 
@@ -250,10 +244,9 @@ static int frame_run(struct run *run, int argc, char **argv)
 	dashes_restore(run, argc, argv);
 	run->argc = argc;
 	run->argv = argv;
-	if (run->command->subs) {
+	if (command_has_subs(run->command)) {
 		int at = frame_sub_at(run->command, argc, argv);
-		const struct command *sub =
-			at < argc ? command_find_sub(run->command, argv[at]) : NULL;
+		const struct command *sub = at < argc ? verb_find(run->command, argv[at]) : NULL;
 
 		if (sub && !(sub->is_own && run->is_apache))
 			return frame_run_sub(run, sub, at, argc, argv);
@@ -264,8 +257,8 @@ static int frame_run(struct run *run, int argc, char **argv)
 	}
 	args = arena_zalloc(&run->arena, run->command->args_size + 1);
 	if (opt_parse(run, argc, argv, args, &err) < 0) {
-		if (run->verb && run->verb->command)
-			return frame_run_sub(run, run->verb->command, run->verb_index, argc, argv);
+		if (run->verb && run->verb->run)
+			return frame_run_sub(run, run->verb, run->verb_index, argc, argv);
 		return frame_refuse(run, &err);
 	}
 	if (run->wants_version) {
@@ -288,9 +281,9 @@ static int frame_run(struct run *run, int argc, char **argv)
 	code = run->command->run(run, args);
 	protect_stop();
 	/* Only a warning, since releases have accepted such lines. */
-	if (code == EXIT_OK && verb_foreign_option(run))
+	if (code == EXIT_OK && !run->has_warned_of_option && verb_foreign_option(run))
 		output_note(run, "warning: --%s does not apply to %s",
-			    verb_foreign_option(run)->name, argv[run->verb_index]);
+			    verb_foreign_option(run)->name, run->verb_word);
 	return code;
 }
 

@@ -3,7 +3,6 @@
 #include "cmd/cli/connect.h"
 #include "cmd/cli/hint.h"
 #include "cmd/cli/name_prefix.h"
-#include "cmd/cli/verb.h"
 
 #include "base/buf.h"
 #include "output/print.h"
@@ -28,7 +27,7 @@ int help_usage(const struct run *run, const struct err *err)
 		struct hint hint;
 
 		arena_init(&a);
-		message = str_of(verb_reword(&a, run, err_message(err)));
+		message = str_of(err_message(err));
 		/* Some of Apache's messages end in a newline. */
 		message.len -= message.data[message.len - 1] == '\n';
 		print_error("%s: %.*s (see kavka help %s)\n", run->name, STR(message),
@@ -108,7 +107,7 @@ int help_failure(const struct run *run, const struct err *err)
 	struct arena a;
 
 	arena_init(&a);
-	print_error("%s: %s\n", run->name, verb_reword(&a, run, err_message(err)));
+	print_error("%s: %s\n", run->name, err_message(err));
 	/* Some commands report a wrong operand as a failure: `kavka broker list` finds no file. */
 	if (err->code == E_USAGE || err->code == E_INVALID || err->code == E_NOT_FOUND ||
 	    err->code == -ENOENT) {

@@ -2,6 +2,7 @@
  * choose what is shown; nothing is cut off here. tests/unit/cmd/test_tables.c checks the size. */
 #include "cmd/cli/command.h"
 #include "cmd/cli/opt_sections.h"
+#include "cmd/cli/verb.h"
 
 #include "base/buf.h"
 #include "output/tone.h"
@@ -78,12 +79,12 @@ void help_write_subs(struct out *out, const struct command *c)
 	int width = 0;
 
 	arena_init(&a);
-	for (; c->subs[count]; count++)
-		width = MAX(width, (int)strlen(c->subs[count]->name));
+	for (; c->verbs[count]; count++)
+		width = MAX(width, (int)strlen(c->verbs[count]->name));
 	if (count > room)
 		room -= names_line_count;
-	for (unsigned i = 0; c->subs[i]; i++) {
-		const struct command *sub = c->subs[i];
+	for (unsigned i = 0; c->verbs[i]; i++) {
+		const struct command *sub = c->verbs[i];
 
 		if (i < room)
 			out_printf(out, "  %-*s  %s\n", width, sub->name, sub->summary);
@@ -107,15 +108,15 @@ void help_write_short(struct out *out, const char *name, const struct command *c
 	else
 		out_printf(out, "%c%s.\n\n", toupper((unsigned char)*c->summary), c->summary + 1);
 	out_text(out, "Usage: ");
-	help_write_usage(out, name, c, c->verbs != NULL);
-	if (c->subs)
+	help_write_usage(out, name, c, c->object || command_runs_verbs(c));
+	if (command_has_subs(c))
 		help_write_subs(out, c);
 	else
 		short_write_options(out, &a, c);
 	out_printf(out, "\nMore: kavka help %s %s", name + strlen("kavka "),
-		   c->subs ? "<subcommand>" : "--all");
+		   command_has_subs(c) ? "<subcommand>" : "--all");
 	/* A subcommand's name can fill the line. */
-	if (!c->subs && opt_has(c, "bootstrap-server"))
+	if (!command_has_subs(c) && opt_has(c, "bootstrap-server"))
 		out_printf(out, "%sConnect with: -b host:port",
 			   c->section == SECTION_NONE ? "\n" : "   ");
 	out_byte(out, '\n');

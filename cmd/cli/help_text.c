@@ -127,18 +127,19 @@ static void help_write_sorted(struct out *out, const struct command *c, unsigned
 void help_write_usage(struct out *out, const char *name, const struct command *c, bool with_verbs)
 {
 	if (!with_verbs) {
-		out_printf(out, "%s%s [options]%s%s\n", name, c->subs ? " <subcommand>" : "",
-			   c->words ? " " : "", c->words ? c->words : "");
+		out_printf(out, "%s%s [options]%s%s\n", name,
+			   command_has_subs(c) ? " <subcommand>" : "", c->words ? " " : "",
+			   c->words ? c->words : "");
 		return;
 	}
-	out_printf(out, "%s ", name);
-	for (const struct verb *v = c->verbs; v->words; v++)
-		out_printf(out, "%s%.*s", v > c->verbs ? "|" : "", (int)strcspn(v->words, " "),
-			   v->words);
-	if (command_has_verbs(c))
-		out_text(out, " ...\n");
-	else
-		out_printf(out, "[%s] [options]\n", c->verbs->object);
+	if (c->object) {
+		out_printf(out, "%s [%s] [options]\n", name, c->object);
+		return;
+	}
+	out_text(out, name);
+	for (unsigned i = 0; c->verbs[i]; i++)
+		out_printf(out, "%c%s", i > 0 ? '|' : ' ', c->verbs[i]->name);
+	out_text(out, " ...\n");
 }
 
 static void help_write_sub_title(struct out *out, const struct command *sub)
@@ -152,15 +153,15 @@ static void help_write_apache(struct out *out, const char *name, const struct co
 {
 	out_text(out, "Usage: ");
 	help_write_usage(out, name, c, false);
-	if (!c->subs) {
+	if (!command_has_subs(c)) {
 		out_byte(out, '\n');
 		help_write_sorted(out, c, width);
 	}
-	for (unsigned i = 0; c->subs && c->subs[i]; i++) {
-		if (c->subs[i]->is_own)
+	for (unsigned i = 0; command_has_subs(c) && c->verbs[i]; i++) {
+		if (c->verbs[i]->is_own)
 			continue;
-		help_write_sub_title(out, c->subs[i]);
-		help_write_sorted(out, c->subs[i], width);
+		help_write_sub_title(out, c->verbs[i]);
+		help_write_sorted(out, c->verbs[i], width);
 	}
 }
 
@@ -190,23 +191,12 @@ static void help_write_examples(struct out *out, const struct command *c)
 	out_byte(out, '\n');
 }
 
-static void help_write_all_subs(struct out *out, const struct command *c)
+static void help_write_verbs(struct out *out, const struct command *c, int width)
 {
-	int width = 0;
-
-	for (unsigned i = 0; c->subs[i]; i++)
-		width = MAX(width, (int)strlen(c->subs[i]->name));
-	for (unsigned i = 0; c->subs[i]; i++)
-		out_printf(out, "  %-*s  %s\n", width, c->subs[i]->name, c->subs[i]->summary);
-}
-
-static void help_write_verbs(struct out *out, struct arena *a, const char *name,
-			     const struct command *c)
-{
-	out_printf(out, "\nVerbs (%s <verb> -h shows their options):\n", name);
-	for (const struct verb *v = c->verbs; v->object; v++)
-		out_printf(out, "  %-*s  %s\n", HELP_VERB_WIDTH, verb_name(a, v),
-			   verb_as_command(a, c, v)->summary);
+	for (unsigned i = 0; c->verbs[i]; i++)
+		width = MAX(width, (int)strlen(c->verbs[i]->name));
+	for (unsigned i = 0; c->verbs[i]; i++)
+		out_printf(out, "  %-*s  %s\n", width, c->verbs[i]->name, c->verbs[i]->summary);
 }
 
 /* The list, the shared options, then each subcommand that has operands or options of its own. */
@@ -214,9 +204,9 @@ static void help_write_with_subs(struct out *out, struct arena *a, const char *n
 				 const struct command *c, unsigned width)
 {
 	out_text(out, "\nSubcommands:\n");
-	help_write_all_subs(out, c);
+	help_write_verbs(out, c, 0);
 	help_write_sections(out, a, opt_sections_shared(a, c), HELP_OWN_HEAD_MAX, width);
-	for (const struct command *const *sub = c->subs; *sub; sub++) {
+	for (const struct command *const *sub = c->verbs; *sub; sub++) {
 		const struct opt_section *own = opt_section_of_sub(a, c, *sub);
 
 		if (own->count == 0 && !(*sub)->words)
@@ -239,14 +229,16 @@ void help_write_as(struct out *out, const char *name, const struct command *c, u
 	help_write_examples(out, c);
 	out_text(out, "Usage: ");
 	help_write_usage(out, name, c, false);
-	if (c->verbs) {
+	if (c->object || command_runs_verbs(c)) {
 		out_text(out, "       ");
 		help_write_usage(out, name, c, true);
 	}
 	arena_init(&a);
-	if (command_has_verbs(c))
-		help_write_verbs(out, &a, name, c);
-	if (c->subs)
+	if (command_runs_verbs(c)) {
+		out_printf(out, "\nVerbs (%s <verb> -h shows their options):\n", name);
+		help_write_verbs(out, c, HELP_VERB_WIDTH);
+	}
+	if (command_has_subs(c))
 		help_write_with_subs(out, &a, name, c, width);
 	else
 		help_write_sections(out, &a, opt_sections(&a, c),

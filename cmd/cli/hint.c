@@ -49,7 +49,7 @@ struct line {
 	struct words connection; /* pairs of option and value, taken out of `words` */
 	/* What the first `name_count` words name; NULL: nothing. */
 	const struct command *command;
-	const struct verb *verb;
+	const struct command *verb; /* NULL in a command that consists of subcommands */
 	unsigned name_count;
 	const char *note;
 	bool is_rewritten; /* by a rule */
@@ -213,16 +213,15 @@ static void line_normalize(struct line *l)
 	if (l->words.count == 1)
 		return;
 
-	const struct command *sub = command_find_sub(l->command, l->words.items[1]);
+	const struct command *verb = verb_find(l->command, l->words.items[1]);
 
-	l->verb = verb_find(l->command, l->words.items[1]);
-	if (l->verb) {
-		l->words.items[l->name_count++] = verb_name(a, l->verb);
-		l->command = l->verb->command ? l->verb->command : l->command;
-	} else if (sub) {
-		l->words.items[l->name_count++] = sub->name;
-		l->command = sub;
-	}
+	if (!verb)
+		return;
+	l->words.items[l->name_count++] = verb->name;
+	if (command_runs_verbs(l->command))
+		l->verb = verb;
+	if (verb->run)
+		l->command = verb;
 }
 
 static const struct opt *line_option(const struct line *l, const char *word)
@@ -300,7 +299,7 @@ static void line_replace(struct line *l, unsigned at, const char *word)
 /* Corrects the first name that is unknown: command, subcommand or verb. */
 static bool line_correct_name(struct line *l)
 {
-	const struct command *const *table = l->command ? l->command->subs : commands;
+	const struct command *const *table = l->command ? l->command->verbs : commands;
 	const char *name = NULL;
 
 	if (l->name_count > 1 || l->name_count == l->words.count)
@@ -308,17 +307,17 @@ static bool line_correct_name(struct line *l)
 
 	const char *word = l->words.items[l->name_count];
 
+	if (l->command && !command_has_subs(l->command)) {
+		name = verb_near(l->arena, l->command, word);
+		table = NULL;
+	}
 	for (unsigned i = 0; table && table[i] && !name && strlen(word) > 3; i++) {
-		const char *also = table[i]->also ? table[i]->also : "";
-		struct words names = words_split(l->arena, also, " ");
+		struct words names = words_split(l->arena, verb_names(l->arena, table[i]), " ");
 
-		words_add(l->arena, &names, table[i]->name);
 		for (unsigned n = 0; n < names.count; n++)
 			if (strlen(names.items[n]) > 4 && near_distance(word, names.items[n]) == 1)
 				name = table[i]->name;
 	}
-	if (!table)
-		name = verb_near(l->arena, l->command, word);
 	if (name)
 		line_replace(l, l->name_count, name);
 	return name != NULL;
@@ -364,7 +363,7 @@ static void line_rewrite(struct line *l)
 
 static bool line_parses(const struct line *l)
 {
-	unsigned first = l->verb && !l->verb->command ? 1 : l->name_count;
+	unsigned first = l->verb && l->verb->act ? 1 : l->name_count;
 	struct run run = {.command = l->command, .name = "kavka"};
 	struct words w = l->words;
 	struct err err = {0};
@@ -408,11 +407,11 @@ static bool line_take_example(struct line *l)
 
 	if (l->verb) {
 		c = verb_as_command(l->arena, c, l->verb);
-	} else if (verb_find(c, "describe") && has_operand) {
+	} else if (command_runs_verbs(c) && verb_find(c, "describe") && has_operand) {
 		/* `topics orders` lacks the verb; `topics frob orders` has an unknown one. */
 		(void)line_matches(l, l->name_count + 1, "*", &operand);
 		c = verb_as_command(l->arena, c, verb_find(c, "describe"));
-	} else if (c->section != SECTION_RECORDS || !c->verbs ||
+	} else if (c->section != SECTION_RECORDS || !c->object ||
 		   (l->words.count > 1 && line_parses(l))) {
 		return false;
 	}

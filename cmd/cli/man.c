@@ -124,30 +124,26 @@ static void man_sections(struct out *out, const struct opt_section *s, bool has_
 	}
 }
 
-static void man_verb(struct out *out, struct arena *a, const struct command *c,
-		     const struct verb *verb)
+static void man_verb(struct out *out, struct arena *a, const struct command *verb)
 {
-	const struct command *sub = verb_as_command(a, c, verb);
-	const char *synonyms = strchr(verb->words, ' ');
-
-	out_printf(out, ".It Cm %s", sub->name);
-	if (sub->words)
-		out_printf(out, " Ar %s\\&", sub->words);
-	out_printf(out, "\n%c", toupper((unsigned char)*sub->summary));
-	man_text(out, sub->summary + 1);
+	out_printf(out, ".It Cm %s", verb->name);
+	if (verb->words)
+		out_printf(out, " Ar %s\\&", verb->words);
+	out_printf(out, "\n%c", toupper((unsigned char)*verb->summary));
+	man_text(out, verb->summary + 1);
 	out_text(out, ".\n");
-	if (synonyms) {
+	if (verb->also) {
 		out_text(out, "Synonyms:");
-		man_list(out, "", synonyms + 1);
+		man_list(out, "", verb->also);
 	}
-	if (verb->command) {
-		man_rows(out, opt_section_most_used(a, sub), false);
-	} else if (*verb->options) {
+	if (verb->opts) {
+		man_rows(out, opt_section_most_used(a, verb), false);
+	} else if (verb->options) {
 		out_text(out, verb->most_used ? "Main options:" : "Options:");
 		man_list(out, "--", verb->most_used ? verb->most_used : verb->options);
 	}
 	out_text(out, ".Dl ");
-	man_text(out, sub->examples->line);
+	man_text(out, verb->examples->line);
 	out_byte(out, '\n');
 }
 
@@ -156,26 +152,27 @@ void man_write_options(struct out *out, const struct command *c)
 	bool has_apache = c->alias != NULL;
 	struct arena a;
 
-	for (unsigned i = 0; c->subs && c->subs[i]; i++)
-		has_apache |= c->subs[i]->alias != NULL;
+	for (unsigned i = 0; command_has_subs(c) && c->verbs[i]; i++)
+		has_apache |= c->verbs[i]->alias != NULL;
 	if (has_apache)
 		out_text(out, "Options marked with " MAN_OWN_MARK " are not in Apache's tool.\n");
 
 	arena_init(&a);
-	if (command_has_verbs(c)) {
+	if (command_runs_verbs(c)) {
 		out_text(out, ".Ss Verbs\n.Bl -tag -width Ds\n");
-		for (const struct verb *v = c->verbs; v->object; v++)
-			man_verb(out, &a, c, v);
+		for (const struct command *const *v = c->verbs; *v; v++)
+			man_verb(out, &a, *v);
 		out_text(out, ".El\n");
 	}
-	man_sections(out, c->subs ? opt_sections_shared(&a, c) : opt_sections(&a, c), has_apache);
-	for (unsigned i = 0; c->subs && c->subs[i]; i++) {
-		const struct opt_section *own = opt_section_of_sub(&a, c, c->subs[i]);
+	man_sections(out, command_has_subs(c) ? opt_sections_shared(&a, c) : opt_sections(&a, c),
+		     has_apache);
+	for (unsigned i = 0; command_has_subs(c) && c->verbs[i]; i++) {
+		const struct opt_section *own = opt_section_of_sub(&a, c, c->verbs[i]);
 
 		if (own->count == 0)
 			continue;
 		out_printf(out, ".Ss Options of %s\n", own->title);
-		man_rows(out, own, c->alias || c->subs[i]->alias);
+		man_rows(out, own, c->alias || c->verbs[i]->alias);
 	}
 	arena_fini(&a);
 }
@@ -198,10 +195,10 @@ void man_write_commands(struct out *out)
 				before = ",\nalso called";
 			out_printf(out, "%s\n.Nm %s", before, c->aliases[n]->alias);
 		}
-		for (unsigned sub = 0; c->subs && c->subs[sub]; sub++) {
-			if (c->subs[sub]->alias)
+		for (unsigned sub = 0; command_has_subs(c) && c->verbs[sub]; sub++) {
+			if (c->verbs[sub]->alias)
 				out_printf(out, "%s\n.Nm %s", sub ? " and" : ",\nalso called",
-					   c->subs[sub]->alias);
+					   c->verbs[sub]->alias);
 		}
 		out_byte(out, '\n');
 	}

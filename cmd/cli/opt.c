@@ -23,7 +23,6 @@ struct parse {
 	char **argv;
 	int argc, at;
 	unsigned word_cap;
-	const struct verb *verb; /* NULL: none yet */
 };
 
 static int opt_count(const struct opt *rows)
@@ -123,9 +122,14 @@ bool opt_has(const struct command *c, const char *name)
 	return opt_find(c->opts, name, strlen(name)) != NULL;
 }
 
+static bool opt_is_flag(const struct opt *o)
+{
+	return o->type == OPT_FLAG || o->type == OPT_VERB;
+}
+
 static bool opt_takes_value(const struct opt *o)
 {
-	return o->type != OPT_FLAG && o->type != OPT_GONE;
+	return !opt_is_flag(o) && o->type != OPT_GONE;
 }
 
 /* "; did you mean --topic lecture?", or "" if nothing is near. */
@@ -264,7 +268,7 @@ static int parse_store(struct parse *p, const struct opt *o, const char *value, 
 		if (rc == 0)
 			memcpy(field, &number, sizeof(number));
 		p->run->is_bad_value |= rc < 0;
-		return rc;
+		return rc < 0 && verb_check_typed(p->run, o->name, err) < 0 ? E_USAGE : rc;
 	}
 	case OPT_LIST: {
 		struct opt_list list;
@@ -283,6 +287,10 @@ static int parse_store(struct parse *p, const struct opt *o, const char *value, 
 		memcpy(field, &list, sizeof(list));
 		return 0;
 	}
+	case OPT_VERB:
+		if (!p->run->verb)
+			p->run->verb = verb_of_option(p->command, o);
+		return 0;
 	case OPT_GONE: p->run->is_advised = true; break;
 	case OPT_TYPE_COUNT: break;
 	}
@@ -314,7 +322,7 @@ static int parse_option(struct parse *p, const struct opt *o, const char *value,
 		return 0;
 	}
 	/* Apache's tools ignore the value, so that --execute=false executes. */
-	if (o->type == OPT_FLAG && value && !run->is_apache &&
+	if (opt_is_flag(o) && value && !run->is_apache &&
 	    !word_in("true True TRUE yes on 1", value, strlen(value)))
 		return err_set(err, E_USAGE, "--%s takes no value; omit it to turn it off",
 			       o->name);
@@ -337,8 +345,10 @@ static int parse_option(struct parse *p, const struct opt *o, const char *value,
 	if (o == &common_opts[COMMON_TIMEOUT])
 		return parse_int(p, o, value, &run->timeout_ms, err);
 	run->given[o - p->command->opts]++;
-	if (run->given[o - p->command->opts] > 1 && o->type != OPT_FLAG && o->type != OPT_LIST) {
+	if (run->given[o - p->command->opts] > 1 && !opt_is_flag(o) && o->type != OPT_LIST) {
 		run->is_bad_value = true;
+		if (verb_check_typed(run, o->name, err) < 0)
+			return E_USAGE;
 		return run->is_apache ? err_set(err, E_USAGE,
 						"Found multiple arguments for option %s, but you "
 						"asked for only one",
@@ -382,12 +392,12 @@ static int parse_unknown_verb(const struct parse *p, const char *word, struct er
 {
 	struct arena *a = &p->run->arena;
 	const char *near = verb_near(a, p->command, word);
-	const char *names = verb_name(a, p->command->verbs);
+	const char *names = p->command->verbs[0]->name;
 
 	if (near && opt_has(p->command, near))
 		return err_set(err, E_USAGE, "unknown verb '%s'; did you mean --%s?", word, near);
-	for (const struct verb *v = p->command->verbs + 1; v->object; v++)
-		names = arena_printf(a, "%s, %s", names, verb_name(a, v));
+	for (const struct command *const *v = p->command->verbs + 1; *v; v++)
+		names = arena_printf(a, "%s, %s", names, (*v)->name);
 	return err_set(err, E_USAGE, "unknown verb '%s': expected one of %s", word, names);
 }
 
@@ -402,7 +412,7 @@ static int parse_stray(const struct parse *p, struct err *err)
 	if (command_find(run->words[0]))
 		return err_set(err, E_USAGE, "unexpected argument '%s'; did you mean kavka %s?",
 			       run->words[0], command_find(run->words[0])->name);
-	if (command_has_verbs(p->command) && !run->verb)
+	if (command_runs_verbs(p->command) && !run->verb_word)
 		return parse_unknown_verb(p, run->words[0], err);
 	near_init(&options, run->words[0]);
 	for (const struct opt *o = p->command->opts; o->name; o++)
@@ -430,36 +440,33 @@ static void parse_word(struct parse *p, const char *word)
 	run->words[run->word_count++] = word;
 }
 
-/* Gives `value` to the option `name`, as a verb or an operand does. */
-static int parse_implied(struct parse *p, const char *name, const char *value, struct err *err)
+static bool parse_expects_verb(const struct parse *p)
 {
-	return parse_option(p, opt_find(p->command->opts, name, strlen(name)), value, err);
+	return command_runs_verbs(p->command) && !p->run->is_apache && !p->run->verb &&
+	       p->run->word_count == 0;
 }
 
 /* "create", then "orders" of `kavka topics create orders`. */
 static int parse_operand(struct parse *p, const char *word, struct err *err)
 {
 	struct run *run = p->run;
+	const char *object = run->verb ? run->verb->object : p->command->object;
 
-	if (!run->is_apache && !p->verb)
-		p->verb = verb_given(run);
-	if (p->verb) {
-		const char *object = p->verb->object;
+	if (object && !run->is_apache) {
+		const struct opt *o = opt_find(p->command->opts, object, strlen(object));
 
-		if (opt_given(run, object) &&
-		    opt_find(p->command->opts, object, strlen(object))->type != OPT_LIST)
+		if (opt_given(run, object) && o->type != OPT_LIST)
 			return err_set(err, E_USAGE, "too many arguments: expected one %s", object);
-		return parse_implied(p, object, word, err);
+		return parse_option(p, o, word, err);
 	}
-	if (run->is_apache || run->word_count > 0 || !verb_find(p->command, word)) {
+	if (!parse_expects_verb(p) || !verb_find(p->command, word)) {
 		parse_word(p, word);
 		return 0;
 	}
-	run->verb = p->verb = verb_find(p->command, word);
+	run->verb = verb_find(p->command, word);
+	run->verb_word = word;
 	run->verb_index = p->at - 1;
-	if (p->verb->command)
-		return err_set(err, E_USAGE, "%s is not available here", word);
-	return parse_implied(p, p->verb->action, NULL, err);
+	return run->verb->run ? err_set(err, E_USAGE, "%s is not available here", word) : 0;
 }
 
 static int parse_token(struct parse *p, const char *token, struct err *err)
@@ -489,7 +496,18 @@ static int parse_token(struct parse *p, const char *token, struct err *err)
 	return rc;
 }
 
-/* "[members]" may stand only beside one of its `needs`. */
+/* The options, separated by blanks, of which the given option `o` lacks one; or NULL. */
+static const char *parse_needed(const struct run *run, const struct opt *o)
+{
+	const char *flag = run->verb ? run->verb->flag : NULL;
+
+	if ((o->flags & OPT_NEEDS_VERB) && verb_refuses(run, o))
+		return verb_of_option(run->command, o)->flag;
+	if (!o->needs || (flag && word_in(o->needs, flag, strlen(flag))))
+		return NULL;
+	return opt_given_count(run, o->needs) == 0 ? o->needs : NULL;
+}
+
 static int parse_needs(const struct parse *p, struct err *err)
 {
 	const struct opt *opts = p->command->opts;
@@ -498,12 +516,15 @@ static int parse_needs(const struct parse *p, struct err *err)
 
 	out_init(&missing, ERR_TEXT_MAX / 2);
 	for (unsigned i = 0; opts[i].name; i++) {
-		if (p->run->given[i] == 0 || !opts[i].needs ||
-		    opt_given_count(p->run, opts[i].needs) > 0)
+		const char *needed = p->run->given[i] > 0 ? parse_needed(p->run, &opts[i]) : NULL;
+
+		if (!needed)
 			continue;
+		if (rc == 0)
+			rc = verb_check_typed(p->run, opts[i].name, err);
 		if (!p->run->is_apache && rc == 0)
 			rc = err_set(err, E_USAGE, "--%s requires --%.*s", opts[i].name,
-				     (int)strcspn(opts[i].needs, " "), opts[i].needs);
+				     (int)strcspn(needed, " "), needed);
 		if (missing.len > 0)
 			out_text(&missing, ", ");
 		out_text(&missing, opts[i].name);
@@ -549,7 +570,7 @@ static bool parse_implies_list(const struct parse *p)
 {
 	const struct opt *opts = p->command->opts;
 
-	if (p->run->is_apache || p->run->word_count > 0 || !verb_find(p->command, "list"))
+	if (!parse_expects_verb(p) || !verb_find(p->command, "list"))
 		return false;
 	for (unsigned i = 0; opts[i].name; i++)
 		if (p->run->given[i] > 0 && !opt_is_shared(opts[i].name) &&
@@ -581,7 +602,7 @@ int opt_parse(struct run *run, int argc, char **argv, void *args, struct err *er
 	}
 	run->is_verb_implied = rc == 0 && parse_implies_list(&p);
 	if (run->is_verb_implied)
-		rc = parse_implied(&p, verb_find(p.command, "list")->action, NULL, err);
+		run->verb = verb_find(p.command, "list");
 	/* The verb is checked first: the options may be right for the one that was meant. */
 	if ((rc < 0 || !(run->wants_help || run->wants_version)) && parse_stray(&p, err) < 0)
 		return E_USAGE;
@@ -627,7 +648,22 @@ int opt_require(const struct run *run, const char *name, struct err *err)
 		return 0;
 	if (run->is_apache)
 		return err_set(err, E_USAGE, "Missing required argument \"[%s]\"", name);
+	if (run->verb_word && strcmp(name, run->verb->object) == 0)
+		return err_set(err, E_USAGE, "%s requires the %s", run->verb_word, name);
 	return err_set(err, E_USAGE, "--%s is missing", name);
+}
+
+int opt_conflict_error(const struct run *run, const char *name, const char *other, struct err *err)
+{
+	if (run->is_apache)
+		return err_set(err, E_USAGE, "Option \"[%s]\" can't be used with option \"[%s]\"",
+			       name, other);
+	if (verb_check_typed(run, name, err) < 0 || verb_check_typed(run, other, err) < 0)
+		return E_USAGE;
+	if (run->verb_word && word_in(run->verb->flag, name, strlen(name)))
+		return err_set(err, E_USAGE, "%s cannot be combined with --%s", run->verb_word,
+			       other);
+	return err_set(err, E_USAGE, "--%s cannot be combined with --%s", name, other);
 }
 
 int opt_conflict(const struct run *run, const char *name, const char *others, struct err *err)
@@ -640,12 +676,7 @@ int opt_conflict(const struct run *run, const char *name, const char *others, st
 
 		assert(o);
 		if (run->given[o - run->command->opts] > 0)
-			return err_set(
-				err, E_USAGE,
-				run->is_apache
-					? "Option \"[%s]\" can't be used with option \"[%s]\""
-					: "--%s cannot be combined with --%s",
-				name, o->name);
+			return opt_conflict_error(run, name, o->name, err);
 		others += len;
 		others += strspn(others, " ");
 	}
@@ -700,18 +731,24 @@ static bool opt_has_all(const struct command *c, const char *names)
 	return true;
 }
 
-static int opt_check_table(const struct command *const *table, struct err *err)
+static int opt_check_verb(const struct command *c, const struct command *v, struct err *err)
 {
-	int rc = 0;
-
-	for (unsigned i = 0; rc == 0 && table && table[i]; i++)
-		rc = opt_check(table[i], err);
-	return rc;
+	if (v->opts)
+		return opt_check(v, err);
+	if (!v->act || !v->object || !v->summary || !v->examples)
+		return err_set(err, E_INVALID, "%s %s: incomplete verb", c->name, v->name);
+	/* One of a command's `aliases` may share its verbs, and have fewer options. */
+	if (c->section != SECTION_NONE &&
+	    (!opt_has(c, v->object) || !opt_has_all(c, v->flag) || !opt_has_all(c, v->options) ||
+	     !opt_has_all(c, v->ignores)))
+		return err_set(err, E_INVALID, "%s %s: unknown options", c->name, v->name);
+	return 0;
 }
 
 int opt_check(const struct command *c, struct err *err)
 {
-	if (!c->name || !c->summary || !c->opts || (!c->run && !c->subs))
+	if (!c->name || !c->summary || !c->opts || (!c->run && !c->verbs) ||
+	    !opt_has_all(c, c->object))
 		return err_set(err, E_INVALID, "%s: incomplete command", c->name ? c->name : "?");
 	for (const struct opt *o = c->opts; o->name; o++) {
 		int rc = opt_check_row(c, o, err);
@@ -721,15 +758,14 @@ int opt_check(const struct command *c, struct err *err)
 		if (!opt_has_all(c, o->needs))
 			return err_set(err, E_INVALID, "%s --%s: needs unknown options", c->name,
 				       o->name);
+		if ((o->type == OPT_VERB || (o->flags & OPT_NEEDS_VERB)) && !verb_of_option(c, o))
+			return err_set(err, E_INVALID, "%s --%s: no verb has it", c->name, o->name);
 	}
-	for (const struct verb *v = c->verbs; v && v->object; v++) {
-		if (!opt_has(c, v->object) || !opt_has_all(c, v->action) ||
-		    !opt_has_all(c, v->options))
-			return err_set(err, E_INVALID, "%s %s: unknown options", c->name, v->words);
-		if (v->action && (!v->summary || !v->options || !v->examples))
-			return err_set(err, E_INVALID, "%s %s: incomplete verb", c->name, v->words);
-		if (v->command && opt_check(v->command, err) < 0)
+	for (const struct command *const *v = c->verbs; v && *v; v++)
+		if (opt_check_verb(c, *v, err) < 0)
 			return E_INVALID;
-	}
-	return opt_check_table(c->subs, err) < 0 ? E_INVALID : opt_check_table(c->aliases, err);
+	for (const struct command *const *alias = c->aliases; alias && *alias; alias++)
+		if (opt_check(*alias, err) < 0)
+			return E_INVALID;
+	return 0;
 }

@@ -150,8 +150,8 @@ static unsigned subs_count_accepting(const struct command *c, const struct opt *
 {
 	unsigned count = 0;
 
-	for (*sub_count = 0; c->subs[*sub_count]; ++*sub_count)
-		count += sub_accepts(c->subs[*sub_count], o);
+	for (*sub_count = 0; c->verbs[*sub_count]; ++*sub_count)
+		count += sub_accepts(c->verbs[*sub_count], o);
 	return count;
 }
 
@@ -173,9 +173,9 @@ static const char *subs_title(struct arena *a, const struct command *c, const st
 	const char *separator = names_exceptions ? " except " : " of ";
 
 	for (unsigned i = 0; i < sub_count; i++) {
-		if (sub_accepts(c->subs[i], o) == names_exceptions)
+		if (sub_accepts(c->verbs[i], o) == names_exceptions)
 			continue;
-		title = arena_printf(a, "%s%s%s", title, separator, c->subs[i]->name);
+		title = arena_printf(a, "%s%s%s", title, separator, c->verbs[i]->name);
 		separator = ", ";
 	}
 	return title;
@@ -199,7 +199,7 @@ const struct opt_section *opt_sections_shared(struct arena *a, const struct comm
 {
 	struct opt_section *shared = NULL;
 
-	for (const struct command *const *sub = c->subs; *sub; sub++) {
+	for (const struct command *const *sub = c->verbs; *sub; sub++) {
 		for (const struct opt_section *s = opt_sections(a, *sub); s; s = s->next) {
 			for (unsigned i = 0; i < s->count; i++) {
 				const struct opt *o = s->rows[i];

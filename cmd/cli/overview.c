@@ -54,7 +54,7 @@ static void overview_row(struct out *out, const struct command *c, int width, bo
 		out_printf(out, "%s%s", before, c->alias);
 		before = ", ";
 	}
-	overview_aliases(out, c->subs, &before);
+	overview_aliases(out, c->verbs, &before);
 	overview_aliases(out, c->aliases, &before);
 	out_text(out, *before == ',' ? ")\n" : "\n");
 }
@@ -200,7 +200,7 @@ static int help_unknown(struct run *run, const char *what, const char *name,
 static int help_show(struct run *run, struct out *text, bool is_all)
 {
 	const char *name = run->word_count > 0 ? run->words[0] : NULL;
-	const struct command *c, *sub;
+	const struct command *c, *verb;
 	const char *full;
 
 	if (!name) {
@@ -216,14 +216,11 @@ static int help_show(struct run *run, struct out *text, bool is_all)
 	}
 	if (!c)
 		return help_unknown(run, "command", name, commands);
-	if (run->word_count > 1 && c->subs) {
-		sub = command_find_sub(c, run->words[1]);
-		if (!sub)
-			return help_unknown(run, "subcommand", run->words[1], c->subs);
-		full = arena_printf(&run->arena, "%s %s", full, sub->name);
-		c = sub;
-	} else if (run->word_count > 1 && command_find(name) && verb_find(c, run->words[1])) {
-		c = verb_as_command(&run->arena, c, verb_find(c, run->words[1]));
+	verb = run->word_count > 1 ? verb_find(c, run->words[1]) : NULL;
+	if (!verb && run->word_count > 1 && command_has_subs(c))
+		return help_unknown(run, "subcommand", run->words[1], c->verbs);
+	if (verb && (command_has_subs(c) || command_find(name))) {
+		c = verb_as_command(&run->arena, c, verb);
 		full = arena_printf(&run->arena, "%s %s", full, c->name);
 	}
 	help_print(full, c, is_all ? HELP_FULL : HELP_AUTO);
@@ -236,8 +233,8 @@ static void help_print_links_of(const struct command *command, const struct comm
 	if (command->alias)
 		print_text("%s %s\n%s.sh %s\n", command->alias, owner->name, command->alias,
 			   owner->name);
-	for (unsigned i = 0; command->subs && command->subs[i]; i++)
-		help_print_links_of(command->subs[i], owner);
+	for (unsigned i = 0; command_has_subs(command) && command->verbs[i]; i++)
+		help_print_links_of(command->verbs[i], owner);
 	for (unsigned i = 0; command->aliases && command->aliases[i]; i++)
 		help_print_links_of(command->aliases[i], owner);
 }

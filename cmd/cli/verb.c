@@ -2,47 +2,48 @@
 
 #include "base/near.h"
 
-#include <ctype.h>
 #include <string.h>
 
-bool command_has_verbs(const struct command *c)
+static bool list_has(const char *list, const char *name)
 {
-	return c->verbs && c->verbs->words;
+	return name && word_in(list, name, strlen(name));
 }
 
-const struct verb *verb_find(const struct command *command, const char *word)
+bool command_runs_verbs(const struct command *c)
 {
-	for (const struct verb *v = command->verbs; v && v->object; v++)
-		if (word_in(v->words, word, strlen(word)))
-			return v;
+	return c->verbs && c->run;
+}
+
+bool command_has_subs(const struct command *c)
+{
+	return c->verbs && !c->run;
+}
+
+const struct command *verb_find(const struct command *c, const char *word)
+{
+	return command_find_in(c->verbs, word);
+}
+
+const struct command *verb_of_option(const struct command *c, const struct opt *o)
+{
+	if (o->main_verb)
+		return verb_find(c, o->main_verb);
+	for (const struct command *const *v = c->verbs; v && *v; v++)
+		if (list_has((*v)->flag, o->name) || list_has((*v)->options, o->name))
+			return *v;
 	return NULL;
 }
 
-const struct verb *verb_given(const struct run *run)
+const char *verb_names(struct arena *a, const struct command *verb)
 {
-	if (run->verb)
-		return run->verb;
-	for (const struct verb *v = run->command->verbs; v && v->object; v++)
-		if (!v->words || (v->action && opt_given(run, v->action)))
-			return v;
-	return NULL;
-}
-
-const char *verb_name(struct arena *a, const struct verb *verb)
-{
-	return arena_strndup(a, verb->words, strcspn(verb->words, " "));
-}
-
-bool verb_is(const struct run *run, const char *name)
-{
-	return run->verb && word_in(run->verb->words, name, strlen(name));
+	return verb->also ? arena_printf(a, "%s %s", verb->name, verb->also) : verb->name;
 }
 
 /* Stricter than near_offer(), to which "select" is a misspelling of "delete". */
 const char *verb_near(struct arena *a, const struct command *c, const char *word)
 {
-	for (const struct verb *v = c->verbs; v && v->words; v++) {
-		for (const char *at = v->words; *at; at += strspn(at, " ")) {
+	for (const struct command *const *v = c->verbs; v && *v; v++) {
+		for (const char *at = verb_names(a, *v); *at; at += strspn(at, " ")) {
 			const char *name = arena_strndup(a, at, strcspn(at, " "));
 
 			if (strlen(name) > 3 && near_distance(word, name) == 1)
@@ -53,99 +54,118 @@ const char *verb_near(struct arena *a, const struct command *c, const char *word
 	return NULL;
 }
 
-/* ---- Options ------------------------------------------------------------------------------ */
-
-static bool verb_has_option(const struct command *c, const struct verb *verb, const char *name)
+static bool verb_takes(const struct command *c, const struct command *verb, const struct opt *o)
 {
-	if (word_in(verb->options, name, strlen(name)) || strcmp(name, verb->object) == 0)
-		return true;
-	for (const struct verb *v = c->verbs; v->object; v++)
-		if (word_in(v->options, name, strlen(name)) ||
-		    word_in(v->action, name, strlen(name)))
-			return false;
-	return true;
+	return list_has(verb->options, o->name) || list_has(verb->object, o->name) ||
+	       list_has(verb->flag, o->name) || !verb_of_option(c, o);
 }
 
 const struct command *verb_as_command(struct arena *a, const struct command *c,
-				      const struct verb *verb)
+				      const struct command *verb)
 {
 	size_t count = 0;
 
-	if (verb->command)
-		return verb->command;
+	if (verb->opts)
+		return verb;
 	while (c->opts[count].name)
 		count++;
 
-	const char *all = *verb->options ? arena_printf(a, "%s json", verb->options) : "json";
+	struct command *sub = arena_memdup(a, verb, sizeof(*verb));
 	struct opt *opts = arena_array(a, count + 1, sizeof(*opts));
-	const struct command sub = {
-		.name = verb_name(a, verb),
-		.summary = verb->summary,
-		.words = verb->operands,
-		.examples = verb->examples,
-		.most_used = verb->most_used ? verb->most_used : all,
-		.opts = opts,
-	};
 
+	sub->opts = opts;
+	sub->object = NULL; /* `words` describes the operands */
+	if (!sub->most_used)
+		sub->most_used = verb->options ? arena_printf(a, "%s json", verb->options) : "json";
 	for (const struct opt *o = c->opts; o->name; o++)
-		if (verb_has_option(c, verb, o->name))
+		if (o->type != OPT_VERB && verb_takes(c, verb, o))
 			*opts++ = *o;
-	return arena_memdup(a, &sub, sizeof(sub));
+	return sub;
+}
+
+/* ---- The verb of a command line ----------------------------------------------------------- */
+
+bool verb_is(const struct run *run, const char *names)
+{
+	return run->verb && list_has(names, run->verb->name);
+}
+
+bool verb_is_selected(const struct run *run, const struct command *verb)
+{
+	if (run->verb && list_has(run->verb->flag, verb->flag))
+		return verb == run->verb;
+	return verb == run->verb ||
+	       (verb->flag && opt_has(run->command, verb->flag) && opt_given(run, verb->flag));
+}
+
+static const struct command *verb_second(const struct run *run)
+{
+	for (const struct command *const *v = run->command->verbs; *v; v++)
+		if (*v != run->verb && verb_is_selected(run, *v))
+			return *v;
+	return NULL;
+}
+
+bool verb_is_unique(const struct run *run)
+{
+	return run->verb && !verb_second(run);
+}
+
+bool verb_refuses(const struct run *run, const struct opt *o)
+{
+	const struct command *c = run->command;
+
+	if (run->given[o - c->opts] == 0 || !verb_of_option(c, o))
+		return false;
+	for (const struct command *const *v = c->verbs; *v; v++)
+		if (verb_is_selected(run, *v) &&
+		    (verb_takes(c, *v, o) || list_has((*v)->ignores, o->name)))
+			return false;
+	return true;
 }
 
 const struct opt *verb_foreign_option(const struct run *run)
 {
 	const struct command *c = run->command;
 
-	if (!run->verb || run->verb->command)
-		return NULL;
-	for (const struct opt *o = c->opts; o->name; o++)
-		if (run->given[o - c->opts] > 0 && strcmp(o->name, run->verb->action) != 0 &&
-		    !verb_has_option(c, run->verb, o->name))
+	for (const struct opt *o = c->opts; run->verb_word && o->name; o++)
+		if (run->given[o - c->opts] > 0 && !verb_takes(c, run->verb, o))
 			return o;
 	return NULL;
 }
 
-/* ---- Errors ------------------------------------------------------------------------------- */
-
-/* Where `text` names the option, or NULL. */
-static const char *option_in(const char *text, const char *name)
+int verb_require_one(const struct run *run, const char *message, struct err *err)
 {
-	size_t len = strlen(name);
+	const struct command *second = verb_second(run);
 
-	for (const char *at = strstr(text, "--"); at; at = strstr(at + 2, "--"))
-		if (strncmp(at + 2, name, len) == 0 && at[2 + len] != '-' &&
-		    !isalnum((unsigned char)at[2 + len]))
-			return at;
-	return NULL;
+	if (second && verb_check_typed(run, second->flag, err) < 0)
+		return E_USAGE;
+	return run->verb && !second ? 0 : err_set(err, E_USAGE, "%s", message);
 }
 
-static const char *option_as_typed(struct arena *a, const struct run *run, const struct opt *o)
+int verb_check(const struct run *run, enum verb_order order, struct err *err)
 {
+	for (const struct opt *o = run->command->opts; run->verb && o->name; o++) {
+		if (!verb_refuses(run, o))
+			continue;
+		if (verb_check_typed(run, o->name, err) < 0)
+			return E_USAGE;
+		if (order == VERB_FIRST)
+			return opt_conflict_error(run, run->verb->flag, o->name, err);
+		return opt_conflict_error(run, o->name, run->verb->flag, err);
+	}
+	return 0;
+}
+
+int verb_check_typed(const struct run *run, const char *option, struct err *err)
+{
+	const struct opt *o = opt_find(run->command->opts, option, strlen(option));
+
+	if (!run->verb_word || !run->argv || verb_takes(run->command, run->verb, o))
+		return 0;
 	for (int i = 0; o->brief && i < run->argc; i++)
 		if (run->argv[i][0] == '-' && run->argv[i][1] == o->brief)
-			return arena_printf(a, "-%c", o->brief);
-	return arena_printf(a, "--%s", o->name);
-}
-
-const char *verb_reword(struct arena *a, const struct run *run, const char *message)
-{
-	const struct verb *verb = run->verb;
-
-	if (!verb || verb->command || !run->argv)
-		return message;
-
-	const char *typed = run->argv[run->verb_index];
-	const struct opt *foreign = verb_foreign_option(run);
-	const char *flag = option_in(message, verb->action);
-
-	if (foreign && option_in(message, foreign->name))
-		return arena_printf(a, "%s has no option %s", typed,
-				    option_as_typed(a, run, foreign));
-	if (strcmp(message, arena_printf(a, "--%s is missing", verb->object)) == 0)
-		return arena_printf(a, "%s requires the %s", typed, verb->object);
-	if (!flag)
-		return message;
-	return arena_printf(a, "%.*s%s%s", (int)(flag - message), message, typed,
-			    flag + 2 + strlen(verb->action));
+			return err_set(err, E_USAGE, "%s has no option -%c", run->verb_word,
+				       o->brief);
+	return err_set(err, E_USAGE, "%s has no option --%s", run->verb_word, o->name);
 }

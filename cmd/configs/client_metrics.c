@@ -13,11 +13,13 @@
 
 static int client_metrics_run(struct run *run, void *args);
 static int client_metrics_refuse(const struct run *run, const struct err *err);
+static verb_fn subscriptions_show, subscription_alter, subscription_delete;
 
 struct client_metrics_args {
+	struct configs_args configs;
 	struct cluster_args cluster;
 	struct output_args output;
-	bool alter, delete, describe, list, generate_name;
+	bool generate_name;
 	const char *name, *interval, *match, *metrics;
 };
 
@@ -27,10 +29,10 @@ static const struct opt client_metrics_opts[] = {
 	OPTS_CLUSTER,
 	OPTS_ADMIN,
 	OPTS_OUTPUT,
-	{"alter", OPT_FLAG, AT(alter), .help = "Create or alter a subscription."},
-	{"delete", OPT_FLAG, AT(delete), .help = "Delete a subscription."},
-	{"describe", OPT_FLAG, AT(describe), .help = "Describe subscriptions and their configs."},
-	{"list", OPT_FLAG, AT(list), .help = "List the names of all subscriptions."},
+	{"alter", OPT_VERB, .help = "Create or alter a subscription."},
+	{"delete", OPT_VERB, .help = "Delete a subscription."},
+	{"describe", OPT_VERB, .help = "Describe subscriptions and their configs."},
+	{"list", OPT_VERB, .help = "List the names of all subscriptions."},
 	{"name", OPT_STRING, AT(name), .arg = "name", .help = "The name of the subscription."},
 	{"generate-name", OPT_FLAG, AT(generate_name),
 	 .help = "Create a subscription with a random name."},
@@ -46,22 +48,28 @@ static const struct opt client_metrics_opts[] = {
 	OPT_END,
 };
 
-static const struct verb client_metrics_verbs[] = {
-	{"list ls", "list", "name", .summary = "list the subscriptions", .options = "",
-	 .examples = EXAMPLES({"kavka client-metrics list", "list their names"})},
-	{"describe show get", "describe", "name", .operands = "[name]",
-	 .summary = "show the configs of subscriptions", .options = "",
-	 .examples = EXAMPLES({"kavka client-metrics describe slow", "show one subscription"})},
-	{"create alter set", "alter", "name", .operands = "name",
-	 .summary = "create or alter a subscription",
-	 .options = "metrics interval match generate-name",
-	 .examples = EXAMPLES(
-		 {"kavka client-metrics create slow --interval 30000", "push every 30 s"})},
-	{"delete remove rm", "delete", "name", .operands = "name",
-	 .summary = "delete a subscription", .options = "",
-	 .examples = EXAMPLES({"kavka client-metrics describe slow", "show it"},
-			      {"kavka client-metrics delete slow", "delete it"})},
-	{0},
+#define SUBSCRIPTION_OPT_NAMES "metrics interval match generate-name"
+
+static const struct command *const client_metrics_verbs[] = {
+	VERB("list", .also = "ls", .flag = "list", .act = subscriptions_show, .is_read_only = true,
+	     .object = "name", .summary = "list the subscriptions",
+	     .ignores = SUBSCRIPTION_OPT_NAMES,
+	     .examples = EXAMPLES({"kavka client-metrics list", "list their names"})),
+	VERB("describe", .also = "show get", .flag = "describe", .act = subscriptions_show,
+	     .is_read_only = true, .object = "name", .words = "[name]",
+	     .summary = "show the configs of subscriptions", .ignores = SUBSCRIPTION_OPT_NAMES,
+	     .examples = EXAMPLES({"kavka client-metrics describe slow", "show one subscription"})),
+	VERB("create", .also = "alter set", .flag = "alter", .act = subscription_alter,
+	     .object = "name", .words = "name", .summary = "create or alter a subscription",
+	     .options = SUBSCRIPTION_OPT_NAMES,
+	     .examples = EXAMPLES(
+		     {"kavka client-metrics create slow --interval 30000", "push every 30 s"})),
+	VERB("delete", .also = "remove rm", .flag = "delete", .act = subscription_delete,
+	     .object = "name", .words = "name", .summary = "delete a subscription",
+	     .ignores = SUBSCRIPTION_OPT_NAMES,
+	     .examples = EXAMPLES({"kavka client-metrics describe slow", "show it"},
+				  {"kavka client-metrics delete slow", "delete it"})),
+	NULL,
 };
 
 static const struct example client_metrics_examples[] = {
@@ -104,26 +112,31 @@ static int client_metrics_check(const struct run *run, const struct client_metri
 
 	if (run->is_apache && !connect_has_server(run))
 		return err_set(err, E_USAGE, "--bootstrap-server must be specified.");
-	if (args->alter + args->delete + args->describe + args->list != 1)
+	if (verb_require_one(run,
+			     "Command must include exactly one action: --alter, --delete, "
+			     "--describe or --list.",
+			     err) < 0)
+		return E_USAGE;
+	if (verb_is(run, "create") && (args->name != NULL) == args->generate_name)
 		return err_set(err, E_USAGE,
-			       "Command must include exactly one action: --alter, --delete, "
-			       "--describe or --list.");
-	if (args->alter && (args->name != NULL) == args->generate_name)
+			       "One of --name or --generate-name must be specified with %s%s.",
+			       VERB_TYPED(run));
+	if (verb_is(run, "delete") && !args->name)
 		return err_set(err, E_USAGE,
-			       "One of --name or --generate-name must be specified with --alter.");
-	if (args->delete &&!args->name)
-		return err_set(err, E_USAGE,
-			       "A client metrics resource name must be specified with --delete.");
+			       "A client metrics resource name must be specified with %s%s.",
+			       VERB_TYPED(run));
 	if (args->interval && *args->interval &&
 	    (strtol(args->interval, &end, 10) < 0 || *end || end == args->interval))
 		return err_set(
 			err, E_USAGE,
 			"Invalid interval value. Enter an integer, or leave empty to reset.");
-	if (!run->is_apache && args->alter && !args->interval && !args->match && !args->metrics)
+	if (!run->is_apache && verb_is(run, "create") && !args->interval && !args->match &&
+	    !args->metrics)
 		return err_set(err, E_USAGE,
 			       "At least one of --interval, --match or --metrics must be specified "
-			       "with --alter.");
-	return 0;
+			       "with %s%s.",
+			       VERB_TYPED(run));
+	return verb_check(run, VERB_FIRST, err);
 }
 
 /* ---- The actions ----------------------------------------------------------------------------- */
@@ -148,9 +161,11 @@ static void change_add(struct changes *changes, const char *name, const char *va
 			.name = str_of(name), .value = str_of(value), .is_delete = !*value};
 }
 
-static int subscription_alter(struct configs *c, const struct client_metrics_args *args,
-			      struct err *err)
+static int subscription_alter(void *ctx, struct err *err)
 {
+	struct configs *c = ctx;
+	const struct client_metrics_args *args =
+		CONTAINER_OF(c->args, struct client_metrics_args, configs);
 	struct changes changes = {.items = arena_array(c->arena, 3, sizeof(struct change))};
 	int rc;
 
@@ -181,8 +196,9 @@ static int subscription_warn_missing(struct configs *c, struct str name, struct 
 }
 
 /* A subscription is deleted by deleting all its configs. Deleting a missing one succeeds. */
-static int subscription_delete(struct configs *c, struct err *err)
+static int subscription_delete(void *ctx, struct err *err)
 {
+	struct configs *c = ctx;
 	struct change items[] = {{STR_LIT("interval.ms"), STR_NULL, true},
 				 {STR_LIT("match"), STR_NULL, true},
 				 {STR_LIT("metrics"), STR_NULL, true}};
@@ -247,21 +263,23 @@ static int subscriptions_describe(struct configs *c, const struct str *names, si
 	return rc;
 }
 
-static int subscriptions_show(struct configs *c, const struct client_metrics_args *args,
-			      struct err *err)
+static int subscriptions_show(void *ctx, struct err *err)
 {
+	struct configs *c = ctx;
+	const struct client_metrics_args *args =
+		CONTAINER_OF(c->args, struct client_metrics_args, configs);
 	static const char *const titles[] = {"NAME", "CONFIG", "VALUE"};
 	struct str *names;
 	size_t count, described_count = 0;
 	bool is_there = !args->name;
 	int rc = resource_list(c, c->entities.types[0], &names, &count, err);
 
-	grid_init(&c->grid, c->arena, titles, args->describe ? ARRAY_LEN(titles) : 1);
+	grid_init(&c->grid, c->arena, titles, verb_is(c->run, "describe") ? ARRAY_LEN(titles) : 1);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		if (args->name && !str_is(names[i], args->name))
 			continue;
 		is_there = true;
-		if (args->describe)
+		if (verb_is(c->run, "describe"))
 			names[described_count++] = names[i];
 		else if (c->format == OUTPUT_JSON)
 			subscription_json(names[i], NULL);
@@ -274,7 +292,8 @@ static int subscriptions_show(struct configs *c, const struct client_metrics_arg
 		rc = subscriptions_describe(c, names, described_count, err);
 	if (rc == 0 && is_there && c->format == OUTPUT_TABLE)
 		grid_print(&c->grid);
-	if (rc == 0 && args->list && count == 0 && c->run->is_apache && c->format == OUTPUT_TEXT)
+	if (rc == 0 && verb_is(c->run, "list") && count == 0 && c->run->is_apache &&
+	    c->format == OUTPUT_TEXT)
 		print_byte('\n');
 	if (rc < 0 || is_there)
 		return rc;
@@ -305,8 +324,7 @@ static int client_metrics_failure(const struct run *run, const struct err *err)
 static int client_metrics_run(struct run *run, void *data)
 {
 	struct client_metrics_args *args = data;
-	struct configs_args configs_args = {.cluster = args->cluster};
-	struct configs c = {.run = run, .args = &configs_args, .arena = &run->arena};
+	struct configs c = {.run = run, .args = &args->configs, .arena = &run->arena};
 	char generated[UUID_TEXT_LEN + 1];
 	struct connection connection;
 	struct err err = {0};
@@ -316,7 +334,7 @@ static int client_metrics_run(struct run *run, void *data)
 		rc = output_format(&args->output, &c.format, &err);
 	if (rc < 0)
 		return run->is_apache ? client_metrics_refuse(run, &err) : help_usage(run, &err);
-	if (args->list || args->describe)
+	if (verb_is(run, "list describe"))
 		output_for_reader(run, &args->output, &c.format);
 	if (args->generate_name) {
 		uuid_format(uuid_random(), generated);
@@ -324,16 +342,12 @@ static int client_metrics_run(struct run *run, void *data)
 	}
 	c.entities.types[c.entities.type_count++] = entity_type_find("client-metrics");
 	c.entities.names[c.entities.name_count++] = str_of(args->name);
+	args->configs.cluster = args->cluster;
 	rc = connect_admin(&connection, &args->cluster, &err);
 	if (rc < 0)
 		return client_metrics_failure(run, &err);
 	c.client = connection.client;
-	if (args->alter)
-		rc = subscription_alter(&c, args, &err);
-	else if (args->delete)
-		rc = subscription_delete(&c, &err);
-	else
-		rc = subscriptions_show(&c, args, &err);
+	rc = run->verb->act(&c, &err);
 	connect_close(&connection);
 	return rc < 0 ? client_metrics_failure(run, &err) : EXIT_OK;
 }

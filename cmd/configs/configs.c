@@ -1,6 +1,5 @@
 /* configs: describe and change configs and quotas (kafka-configs). */
 #include "cmd/cli/kafka_error.h"
-#include "cmd/cli/verb.h"
 #include "cmd/configs/configs_int.h"
 #include "cmd/cli/connect_zookeeper.h"
 
@@ -18,6 +17,7 @@
 
 static int configs_run(struct run *run, void *args);
 static int configs_refuse(const struct run *run, const struct err *err);
+static verb_fn configs_describe, configs_alter;
 
 #define AT(field) offsetof(struct configs_args, field)
 
@@ -30,10 +30,10 @@ static const struct opt configs_opts[] = {
 	{"bootstrap-controller", OPT_STRING, AT(cluster.bootstrap_controller),
 	 .arg = "controller to connect to",
 	 .help = "Bootstrap controllers (host:port) to connect to instead of brokers."},
-	{"alter", OPT_FLAG, AT(alter), .help = "Alter configs."},
-	{"describe", OPT_FLAG, AT(describe), .help = "Describe configs."},
+	{"alter", OPT_VERB, .help = "Alter configs."},
+	{"describe", OPT_VERB, .help = "Describe configs."},
 	{"all", OPT_FLAG, AT(all), .help = "Also show static and default values."},
-	{"non-default", OPT_FLAG, AT(non_default), .flags = OPT_OWN, .needs = "describe",
+	{"non-default", OPT_FLAG, AT(non_default), .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .help = "Show all non-default values, whatever their source."},
 	{"entity-type", OPT_LIST, AT(entity_types), .arg = "type", .complete = COMPLETE_WORDS,
 	 .words = "topics clients users brokers broker-loggers ips client-metrics groups",
@@ -69,7 +69,7 @@ static const struct opt configs_opts[] = {
 	 .complete = COMPLETE_FILE, .help = "A properties file of configs to set."},
 	{"delete-config", OPT_LIST, AT(delete_config), .arg = "k1,k2", .complete = COMPLETE_CONFIG,
 	 .help = "Configs to reset to their defaults; may be repeated."},
-	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN, .needs = "alter",
+	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .summary = "Only validate the change",
 	 .help = "Only validate the change and list the entities that it would alter."},
 	{"password-file", OPT_STRING, AT(password_file), .arg = "file", .flags = OPT_OWN,
@@ -78,29 +78,31 @@ static const struct opt configs_opts[] = {
 	OPT_END,
 };
 
-static const struct verb configs_verbs[] = {
-	{"describe show get list ls", "describe", "topic", .operands = "[topic ...]",
-	 .summary = "show the configs of topics or other entities",
-	 .options = "all non-default",
-	 .most_used = "topic broker broker-defaults group user client all json",
-	 .examples = EXAMPLES(
-		 {"kavka configs describe orders", "show a topic's overrides"},
-		 {"kavka configs describe --broker 1 --all", "show all configs of a broker"})},
-	{"alter set edit", "alter", "topic", .operands = "[topic ...] name=value ...",
-	 .summary = "set configs",
-	 .options = "add-config add-config-file delete-config password-file dry-run",
-	 .most_used = "topic broker broker-defaults group user client dry-run json",
-	 .examples = EXAMPLES(
-		 {"kavka configs set orders retention.ms=7d --dry-run", "validate a change"},
-		 {"kavka configs set --user alice producer_byte_rate=1MB", "set a quota"})},
-	{"unset", "alter", "delete-config", .operands = "[topic] name ...",
-	 .summary = "reset configs to their defaults",
-	 .options = "dry-run",
-	 .most_used = "topic broker broker-defaults group user client dry-run json",
-	 .examples = EXAMPLES(
-		 {"kavka configs unset orders retention.ms --dry-run", "validate the change"},
-		 {"kavka configs unset --user alice producer_byte_rate", "remove a quota"})},
-	{0},
+static const struct command *const configs_verbs[] = {
+	VERB("describe", .also = "show get list ls", .flag = "describe", .act = configs_describe,
+	     .is_read_only = true, .object = "topic", .words = "[topic ...]",
+	     .summary = "show the configs of topics or other entities",
+	     .options = "all non-default", .ignores = "add-config-file",
+	     .most_used = "topic broker broker-defaults group user client all json",
+	     .examples = EXAMPLES(
+		     {"kavka configs describe orders", "show a topic's overrides"},
+		     {"kavka configs describe --broker 1 --all", "show all configs of a broker"})),
+	VERB("alter", .also = "set edit", .flag = "alter", .act = configs_alter, .object = "topic",
+	     .words = "[topic ...] name=value ...", .summary = "set configs",
+	     .options = "add-config add-config-file delete-config password-file dry-run",
+	     .ignores = "all",
+	     .most_used = "topic broker broker-defaults group user client dry-run json",
+	     .examples = EXAMPLES(
+		     {"kavka configs set orders retention.ms=7d --dry-run", "validate a change"},
+		     {"kavka configs set --user alice producer_byte_rate=1MB", "set a quota"})),
+	VERB("unset", .flag = "alter", .act = configs_alter, .object = "delete-config",
+	     .words = "[topic] name ...", .summary = "reset configs to their defaults",
+	     .options = "dry-run", .ignores = "all",
+	     .most_used = "topic broker broker-defaults group user client dry-run json",
+	     .examples = EXAMPLES(
+		     {"kavka configs unset orders retention.ms --dry-run", "validate the change"},
+		     {"kavka configs unset --user alice producer_byte_rate", "remove a quota"})),
+	NULL,
 };
 
 static const struct example configs_examples[] = {
@@ -176,39 +178,25 @@ static int configs_split_unset(const struct run *run, struct configs_args *args,
 	}
 	if (names->count == 0)
 		return err_set(err, E_USAGE, "unset requires a topic and the name of a config");
-	return opt_conflict(run, "alter", "add-config add-config-file", err);
+	return 0;
 }
 
 static int configs_check(const struct run *run, struct configs_args *args, struct err *err)
 {
-	if (args->alter == args->describe)
-		return err_set(
-			err, E_USAGE,
-			run->is_apache
-				? "Command must include exactly one action: --describe, --alter"
-				: "one of --describe, --alter is required");
-	if (verb_is(run, "unset"))
-		return configs_split_unset(run, args, err);
-	if (args->all && args->non_default)
-		return opt_conflict(run, "all", "non-default", err);
-	return opt_conflict(run, "describe", "add-config delete-config", err);
+	int rc = verb_require_one(
+		run,
+		run->is_apache ? "Command must include exactly one action: --describe, --alter"
+			       : "one of --describe, --alter is required",
+		err);
+
+	if (rc == 0 && verb_is(run, "unset"))
+		rc = configs_split_unset(run, args, err);
+	if (rc == 0)
+		rc = opt_conflict(run, "all", "non-default", err);
+	return rc < 0 ? rc : verb_check(run, VERB_FIRST, err);
 }
 
 /* ---- Describe and alter ------------------------------------------------------------------- */
-
-static int configs_describe(struct configs *c, struct str *names, size_t count, struct err *err)
-{
-	const struct entities *e = &c->entities;
-	int rc;
-
-	if (e->types[0]->resource)
-		return resource_describe(c, names, count, err);
-	rc = quota_describe(c, err);
-	if (rc == 0 && entities_have_type(e, "users") && !entities_have_type(e, "clients") &&
-	    !entities_have_default(e))
-		rc = scram_describe(c, err);
-	return rc;
-}
 
 static void configs_said(const struct configs *c, struct str name, const struct changes *changes)
 {
@@ -238,23 +226,6 @@ static void configs_said(const struct configs *c, struct str name, const struct 
 	}
 }
 
-static int configs_alter(struct configs *c, const struct str *names, size_t count, struct err *err)
-{
-	int rc;
-
-	if (c->entities.type_count > c->entities.name_count)
-		return err_set(err, E_INVALID,
-			       "An entity name must be specified for every entity type");
-	if (c->entities.types[0]->resource)
-		return resource_alter(c, names, count, &c->changes, configs_said, err);
-	if (c->args->dry_run)
-		return err_set(err, E_USAGE, "--dry-run does not apply to quotas and credentials");
-	rc = quota_alter(c, &c->changes, err);
-	if (rc == 0)
-		configs_said(c, names[0], &c->changes);
-	return rc;
-}
-
 /* A name with characters that no topic has is a pattern. */
 static bool topic_is_pattern(const char *text)
 {
@@ -277,9 +248,9 @@ static int configs_match_topics(struct configs *c, const char *text, const struc
 	const char *quoted = text, *warning;
 	struct filter *filter;
 
-	if (c->args->alter && changes_may_lose_data(&c->changes))
+	if (verb_is(c->run, "alter unset") && changes_may_lose_data(&c->changes))
 		quoted = filter_quote_all_names(c->arena, text);
-	else if (c->args->alter || !is_pattern)
+	else if (verb_is(c->run, "alter unset") || !is_pattern)
 		quoted = filter_quote_names(c->arena, text, topics, count);
 	filter = filter_new(quoted, err);
 	if (!filter)
@@ -297,16 +268,19 @@ static int configs_match_topics(struct configs *c, const char *text, const struc
 	return is_found ? 0 : err_set(err, E_NOT_FOUND, "no topic matches '%s'", text);
 }
 
-/* Replaces the first topic operand, in *names, by the topics that all of them select. */
-static int configs_select_topics(struct configs *c, struct str **names, size_t *count,
-				 struct err *err)
+/* The first entity's name, if any, or the topics that the operands select. */
+static int configs_select(struct configs *c, struct str **names, size_t *count, struct err *err)
 {
-	const char *first = (*names)[0].data;
+	const char *first = c->entities.names[0].data;
 	struct opt_list wanted = c->args->topics;
 	size_t all_count;
 	bool *is_selected;
 	int rc;
 
+	*names = c->entities.names;
+	*count = MIN(c->entities.name_count, 1u);
+	if (*count == 0 || c->run->is_apache || !entities_have_type(&c->entities, "topics"))
+		return 0;
 	if (wanted.count <= 1 && !topic_is_pattern(first) && !filter_has_wildcard(first))
 		return 0;
 	if (wanted.count == 0) /* --entity-name */
@@ -322,25 +296,49 @@ static int configs_select_topics(struct configs *c, struct str **names, size_t *
 	return rc;
 }
 
-static int configs_act_on_all(struct configs *c, struct err *err)
+static int configs_describe(void *ctx, struct err *err)
 {
 	static const char *const titles[] = {"TYPE", "ENTITY", "CONFIG", "VALUE", "SOURCE"};
-	struct str *names = c->entities.names;
-	size_t count = MIN(c->entities.name_count, 1u);
-	int rc = 0;
+	struct configs *c = ctx;
+	const struct entities *e = &c->entities;
+	struct str *names;
+	size_t count;
+	int rc = configs_select(c, &names, &count, err);
 
 	grid_init(&c->grid, c->arena, titles, ARRAY_LEN(titles));
-	if (!c->args->describe)
-		rc = configs_changes(c->run, c->args, &c->changes, err);
-	if (rc == 0 && count > 0 && !c->run->is_apache &&
-	    entities_have_type(&c->entities, "topics"))
-		rc = configs_select_topics(c, &names, &count, err);
-	if (rc == 0 && c->args->describe)
-		rc = configs_describe(c, count > 0 ? names : NULL, count, err);
+	if (rc == 0 && e->types[0]->resource)
+		rc = resource_describe(c, count > 0 ? names : NULL, count, err);
 	else if (rc == 0)
-		rc = configs_alter(c, names, count, err);
-	if (c->format == OUTPUT_TABLE && c->args->describe && rc == 0)
+		rc = quota_describe(c, err);
+	if (rc == 0 && entities_have_type(e, "users") && !entities_have_type(e, "clients") &&
+	    !entities_have_default(e))
+		rc = scram_describe(c, err);
+	if (rc == 0 && c->format == OUTPUT_TABLE)
 		grid_print(&c->grid);
+	return rc;
+}
+
+static int configs_alter(void *ctx, struct err *err)
+{
+	struct configs *c = ctx;
+	struct str *names = NULL;
+	size_t count = 0;
+	int rc = configs_changes(c->run, c->args, &c->changes, err);
+
+	if (rc == 0)
+		rc = configs_select(c, &names, &count, err);
+	if (rc != 0)
+		return rc;
+	if (c->entities.type_count > c->entities.name_count)
+		return err_set(err, E_INVALID,
+			       "An entity name must be specified for every entity type");
+	if (c->entities.types[0]->resource)
+		return resource_alter(c, names, count, &c->changes, configs_said, err);
+	if (c->args->dry_run)
+		return err_set(err, E_USAGE, "--dry-run does not apply to quotas and credentials");
+	rc = quota_alter(c, &c->changes, err);
+	if (rc == 0)
+		configs_said(c, names[0], &c->changes);
 	return rc;
 }
 
@@ -426,7 +424,7 @@ static int configs_run(struct run *run, void *data)
 		rc = output_format(&args->output, &c.format, &err);
 	if (rc < 0)
 		return help_usage(run, &err);
-	if (args->describe)
+	if (verb_is(run, "describe"))
 		output_for_reader(run, &args->output, &c.format);
 	if (!connect_has_server(run) && !args->cluster.bootstrap_controller)
 		rc = err_set(
@@ -436,7 +434,7 @@ static int configs_run(struct run *run, void *data)
 		rc = err_set(
 			&err, E_INVALID,
 			"Found multiple arguments for option topic, but you asked for only one");
-	if (args->alter && !run->is_apache && !verb_is(run, "unset"))
+	if (verb_is(run, "alter") && !run->is_apache)
 		configs_split_operands(run, args);
 	if (rc == 0)
 		rc = entities_read(run, args, &c.entities, &err);
@@ -449,7 +447,7 @@ static int configs_run(struct run *run, void *data)
 	if (rc < 0)
 		return configs_failure(run, &err);
 	c.client = connection.client;
-	rc = configs_act_on_all(&c, &err);
+	rc = run->verb->act(&c, &err);
 	connect_close(&connection);
 	if (rc < 0)
 		return configs_failure(run, &err);

@@ -220,30 +220,30 @@ static int entities_check_names(const struct entities *e, struct err *err)
 	return 0;
 }
 
-static int entities_check_action(const struct configs_args *args, const struct entities *e,
-				 struct err *err)
+static int entities_check_action(const struct run *run, const struct configs_args *args,
+				 const struct entities *e, struct err *err)
 {
 	bool has_defaults = e->types[0]->has_default;
 	char text[256];
 
-	if (args->describe && !has_defaults && entities_have_default(e))
+	if (verb_is(run, "describe") && !has_defaults && entities_have_default(e))
 		return err_set(err, E_INVALID,
-			       "--entity-default must not be specified with --describe of %s",
-			       types_text(e, text, sizeof(text)));
-	if (args->describe && entities_have_type(e, "broker-loggers") && !entities_have_name(e))
-		return err_set(err, E_INVALID,
-			       "An entity name must be specified with --describe of %s",
-			       types_text(e, text, sizeof(text)));
-	if (args->describe)
+			       "--entity-default must not be specified with %s%s of %s",
+			       VERB_TYPED(run), types_text(e, text, sizeof(text)));
+	if (verb_is(run, "describe") && entities_have_type(e, "broker-loggers") &&
+	    !entities_have_name(e))
+		return err_set(err, E_INVALID, "An entity name must be specified with %s%s of %s",
+			       VERB_TYPED(run), types_text(e, text, sizeof(text)));
+	if (verb_is(run, "describe"))
 		return 0;
 	if (has_defaults && e->name_count == 0)
 		return err_set(err, E_INVALID,
-			       "An entity-name or default entity must be specified with --alter of "
-			       "users, clients, brokers or ips");
+			       "An entity-name or default entity must be specified with %s%s of "
+			       "users, clients, brokers or ips",
+			       VERB_TYPED(run));
 	if (!has_defaults && !entities_have_name(e))
-		return err_set(err, E_INVALID,
-			       "An entity name must be specified with --alter of %s",
-			       types_text(e, text, sizeof(text)));
+		return err_set(err, E_INVALID, "An entity name must be specified with %s%s of %s",
+			       VERB_TYPED(run), types_text(e, text, sizeof(text)));
 	if (args->add_config && args->add_config_file)
 		return err_set(err, E_INVALID,
 			       "Only one of --add-config or --add-config-file must be specified");
@@ -270,12 +270,13 @@ int entities_read(const struct run *run, const struct configs_args *args, struct
 	flags = entities_read_flags(args, out, err);
 	if (flags < 0)
 		return flags;
-	if (out->type_count == 0 && run->verb)
+	if (out->type_count == 0 && run->verb_word)
 		return err_set(err, E_INVALID,
 			       "a topic is required, or --broker, --group, --user or --client");
-	if (run->verb && args->alter && args->assignments.count == 0 &&
+	if (run->verb_word && verb_is(run, "alter unset") && args->assignments.count == 0 &&
 	    opt_given_count(run, "add-config add-config-file delete-config") == 0)
-		return err_set(err, E_INVALID, "--alter requires a config as name=value");
+		return err_set(err, E_INVALID, "%s requires a config as name=value",
+			       run->verb_word);
 	if (out->type_count == 0)
 		return err_set(err, E_INVALID, "At least one entity type must be specified");
 	if (out->type_count > 1 && !(out->type_count == 2 && entities_have_type(out, "users") &&
@@ -295,8 +296,8 @@ int entities_read(const struct run *run, const struct configs_args *args, struct
 	if (!run->is_apache && out->name_count > out->type_count)
 		return err_set(err, E_INVALID, "only one entity name can be given for each type");
 	/* The protocol names the default entity "", but so does an unset variable. */
-	if (!run->is_apache && args->alter && entities_have_empty_name(args))
+	if (!run->is_apache && verb_is(run, "alter unset") && entities_have_empty_name(args))
 		output_note(run, "warning: an empty name alters the default of all entities");
 	rc = entities_check_names(out, err);
-	return rc < 0 ? rc : entities_check_action(args, out, err);
+	return rc < 0 ? rc : entities_check_action(run, args, out, err);
 }

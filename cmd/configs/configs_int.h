@@ -5,6 +5,7 @@
 #include "cmd/cli/command.h"
 #include "cmd/cli/connect.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/verb.h"
 
 #include "client/admin.h"
 #include "config/config.h"
@@ -13,7 +14,7 @@ struct configs_args {
 	struct cluster_args cluster;
 	struct output_args output;
 	const char *zookeeper_tls_file;
-	bool alter, describe, all, non_default, dry_run;
+	bool all, non_default, dry_run;
 	struct opt_list topics;
 	struct opt_list assignments; /* the NAME=VALUE operands */
 	struct opt_list entity_types, entity_names;

@@ -16,59 +16,70 @@ struct users_args {
 	struct configs_args configs;
 	struct cluster_args cluster;
 	struct output_args output;
-	bool list, create, alter, delete;
 	const char *user, *password;
 	struct opt_list mechanisms;
 	int64_t iterations;
 };
 
+/* What the verbs get. */
+struct users {
+	struct configs *configs;
+	struct users_args *args;
+	const struct describe_user_scram_credentials_response *response;
+};
+
 #define AT(field) offsetof(struct users_args, field)
 
 static int users_run(struct run *run, void *data);
+static verb_fn users_list, users_change;
 
 static const struct opt users_opts[] = {
 	OPTS_CLUSTER,
 	OPTS_ADMIN,
 	OPTS_OUTPUT,
-	{"list", OPT_FLAG, AT(list), .help = "List the users and their mechanisms."},
-	{"create", OPT_FLAG, AT(create), .help = "Create a user."},
-	{"alter", OPT_FLAG, AT(alter), .help = "Change a user's password."},
-	{"delete", OPT_FLAG, AT(delete), .help = "Delete a user's credentials."},
+	{"list", OPT_VERB, .help = "List the users and their mechanisms."},
+	{"create", OPT_VERB, .help = "Create a user."},
+	{"alter", OPT_VERB, .help = "Change a user's password."},
+	{"delete", OPT_VERB, .help = "Delete a user's credentials."},
 	{"user", OPT_STRING, AT(user), .arg = "name", .help = "The user's name."},
 	{"password-file", OPT_STRING, AT(configs.password_file), .arg = "file",
-	 .complete = COMPLETE_FILE, .needs = "create alter",
+	 .complete = COMPLETE_FILE, .flags = OPT_NEEDS_VERB,
 	 .help = "Read the password from this file's first line; - for stdin."},
-	{"password", OPT_STRING, AT(password), .arg = "text", .brief = 'p', .needs = "create alter",
+	{"password", OPT_STRING, AT(password), .arg = "text", .brief = 'p', .flags = OPT_NEEDS_VERB,
 	 .help = "The password, visible in the process list; by default it is prompted for."},
 	{"mechanism", OPT_LIST, AT(mechanisms), .arg = "name", .brief = 'm',
 	 .complete = COMPLETE_WORDS, .words = "SCRAM-SHA-256 SCRAM-SHA-512",
-	 .needs = "create alter delete",
+	 .flags = OPT_NEEDS_VERB,
 	 .help = "SCRAM-SHA-256 or SCRAM-SHA-512; may be repeated. Defaults to all that the user "
 		 "has, or for a new user to " DEFAULT_MECHANISM "."},
 	{"iterations", OPT_INT, AT(iterations), .arg = "count", .min = ITERATIONS_MIN,
-	 .max = ITERATIONS_MAX, .needs = "create alter",
+	 .max = ITERATIONS_MAX, .flags = OPT_NEEDS_VERB,
 	 .help = "The iteration count; defaults to the current one, or 4096."},
 	OPT_END,
 };
 
 #define CREDENTIAL_OPT_NAMES "password-file password mechanism iterations"
 
-static const struct verb users_verbs[] = {
-	{"list ls get describe show", "list", "user", .operands = "[user]",
-	 .summary = "list the users and their mechanisms", .options = "",
-	 .examples = EXAMPLES({"kavka users list", "list all users"})},
-	{"create add new", "create", "user", .operands = "user", .summary = "create a user",
-	 .options = CREDENTIAL_OPT_NAMES,
-	 .examples = EXAMPLES({"kavka users create alice --password-file -", "read it from stdin"},
-			      {"kavka users create alice", "prompt for the password"})},
-	{"alter", "alter", "user", .operands = "user", .summary = "change a user's password",
-	 .options = CREDENTIAL_OPT_NAMES,
-	 .examples = EXAMPLES({"kavka users alter alice --password-file -", "read it from stdin"})},
-	{"delete remove rm", "delete", "user", .operands = "user",
-	 .summary = "delete a user's credentials", .options = "mechanism",
-	 .examples = EXAMPLES({"kavka users list alice", "show the credentials"},
-			      {"kavka users delete alice", "delete them; ACLs and quotas remain"})},
-	{0},
+static const struct command *const users_verbs[] = {
+	VERB("list", .also = "ls get describe show", .flag = "list", .act = users_list,
+	     .is_read_only = true, .object = "user", .words = "[user]",
+	     .summary = "list the users and their mechanisms",
+	     .examples = EXAMPLES({"kavka users list", "list all users"})),
+	VERB("create", .also = "add new", .flag = "create", .act = users_change, .object = "user",
+	     .words = "user", .summary = "create a user", .options = CREDENTIAL_OPT_NAMES,
+	     .examples =
+		     EXAMPLES({"kavka users create alice --password-file -", "read it from stdin"},
+			      {"kavka users create alice", "prompt for the password"})),
+	VERB("alter", .flag = "alter", .act = users_change, .object = "user", .words = "user",
+	     .summary = "change a user's password", .options = CREDENTIAL_OPT_NAMES,
+	     .examples =
+		     EXAMPLES({"kavka users alter alice --password-file -", "read it from stdin"})),
+	VERB("delete", .also = "remove rm", .flag = "delete", .act = users_change, .object = "user",
+	     .words = "user", .summary = "delete a user's credentials", .options = "mechanism",
+	     .examples =
+		     EXAMPLES({"kavka users list alice", "show the credentials"},
+			      {"kavka users delete alice", "delete them; ACLs and quotas remain"})),
+	NULL,
 };
 
 static const struct example users_examples[] = {
@@ -93,9 +104,9 @@ const struct command cmd_users = {
 
 static int users_check(struct run *run, struct users_args *args, struct err *err)
 {
-	if (opt_given_count(run, "list create alter delete") != 1)
+	if (!verb_is_unique(run))
 		return err_set(err, E_USAGE, "one of list, create, alter, delete is required");
-	if (!args->list && opt_require(run, "user", err) < 0)
+	if (!verb_is(run, "list") && opt_require(run, "user", err) < 0)
 		return E_USAGE;
 	if ((args->user && !*args->user) || (args->password && !*args->password))
 		return err_set(err, E_USAGE, "the name and the password must not be empty");
@@ -109,22 +120,24 @@ static int users_check(struct run *run, struct users_args *args, struct err *err
 				       "--mechanism: expected SCRAM-SHA-256 or SCRAM-SHA-512");
 		args->mechanisms.items[i] = name;
 	}
-	if ((args->create || args->alter) && opt_given_count(run, "password password-file") == 0 &&
+	if (verb_is(run, "create alter") && opt_given_count(run, "password password-file") == 0 &&
 	    !confirm_is_possible())
 		return err_set(err, E_USAGE,
 			       "without a terminal, --password-file or --password is required");
 	return opt_conflict(run, "password", "password-file", err);
 }
 
-static void users_print(struct configs *c,
-			const struct describe_user_scram_credentials_response *response)
+static int users_list(void *ctx, struct err *err UNUSED)
 {
 	static const char *const titles[] = {"USER", "MECHANISM", ">ITERATIONS"};
+	const struct users *u = ctx;
+	struct configs *c = u->configs;
 
+	output_for_reader(c->run, &u->args->output, &c->format);
 	grid_init(&c->grid, c->arena, titles, ARRAY_LEN(titles));
-	for (int32_t i = 0; i < response->results_count; i++) {
+	for (int32_t i = 0; i < u->response->results_count; i++) {
 		const struct describe_user_scram_credentials_response_result *r =
-			&response->results[i];
+			&u->response->results[i];
 
 		if (c->format == OUTPUT_JSON)
 			scram_print_json(r);
@@ -137,6 +150,7 @@ static void users_print(struct configs *c,
 	}
 	if (c->format == OUTPUT_TABLE)
 		grid_print(&c->grid);
+	return 0;
 }
 
 static int users_prompt(struct arena *a, const char **password, struct err *err)
@@ -154,9 +168,10 @@ static int users_prompt(struct arena *a, const char **password, struct err *err)
 
 /* One change for each mechanism, in the syntax of `configs --add-config`. */
 static struct changes
-users_changes(struct arena *a, const struct users_args *args,
+users_changes(struct run *run, const struct users_args *args,
 	      const struct describe_user_scram_credentials_response_result *user)
 {
+	struct arena *a = &run->arena;
 	size_t existing_count = (size_t)MAX(user->credential_infos_count, 0);
 	size_t count = args->mechanisms.count ? args->mechanisms.count : MAX(existing_count, 1U);
 	struct change *items = arena_array(a, count, sizeof(*items));
@@ -180,19 +195,23 @@ users_changes(struct arena *a, const struct users_args *args,
 
 		if (args->password)
 			value = arena_printf(a, "%s,password=%s", value, args->password);
-		items[i] = (struct change){str_of(name), str_of(value), args->delete};
+		items[i] = (struct change){str_of(name), str_of(value), verb_is(run, "delete")};
 	}
 	return (struct changes){items, count};
 }
 
-static int users_change(struct configs *c, struct users_args *args,
-			const struct describe_user_scram_credentials_response_result *user,
-			struct err *err)
+static int users_change(void *ctx, struct err *err)
 {
-	if (!args->delete &&!args->password && !args->configs.password_file &&
+	static const struct describe_user_scram_credentials_response_result new_user;
+	const struct users *u = ctx;
+	struct users_args *args = u->args;
+	struct configs *c = u->configs;
+
+	if (!verb_is(c->run, "delete") && !args->password && !args->configs.password_file &&
 	    users_prompt(c->arena, &args->password, err) < 0)
 		return err->code;
-	c->changes = users_changes(c->arena, args, user);
+	c->changes = users_changes(c->run, args,
+				   verb_is(c->run, "create") ? &new_user : u->response->results);
 	if (scram_alter(c, &c->changes, err) < 0)
 		return err->code;
 	for (size_t i = 0; i < c->changes.count; i++) {
@@ -201,7 +220,8 @@ static int users_change(struct configs *c, struct users_args *args,
 
 		if (c->format != OUTPUT_JSON) {
 			output_say("%s the %.*s credential of user %s.\n",
-				   args->delete ? "Deleted" : "Set", STR(mechanism), args->user);
+				   verb_is(c->run, "delete") ? "Deleted" : "Set", STR(mechanism),
+				   args->user);
 			continue;
 		}
 		json_out_open(&j, NULL, '{');
@@ -215,7 +235,6 @@ static int users_change(struct configs *c, struct users_args *args,
 
 static int users_act(struct configs *c, struct users_args *args, struct err *err)
 {
-	static const struct describe_user_scram_credentials_response_result new_user;
 	struct describe_user_scram_credentials_response *response;
 	bool exists = false;
 	int rc = scram_fetch(c, &response, err);
@@ -229,17 +248,13 @@ static int users_act(struct configs *c, struct users_args *args, struct err *err
 			return kafka_error_set(err, error, response->results[i].error_message);
 		exists |= error == KERR_NONE;
 	}
-	if (args->create && exists)
+	if (verb_is(c->run, "create") && exists)
 		return err_set(err, E_INVALID,
 			       "user %s already exists (kavka users alter changes the password)",
 			       args->user);
-	if (!args->create && args->user && !exists)
+	if (!verb_is(c->run, "create") && args->user && !exists)
 		return err_set(err, E_NOT_FOUND, "user %s does not exist", args->user);
-	if (!args->list)
-		return users_change(c, args, exists ? response->results : &new_user, err);
-	output_for_reader(c->run, &args->output, &c->format);
-	users_print(c, response);
-	return 0;
+	return c->run->verb->act(&(struct users){c, args, response}, err);
 }
 
 static int users_run(struct run *run, void *data)

@@ -31,8 +31,6 @@ static const struct opt console_opts[] = {
 	OPT_END,
 };
 
-static const struct verb console_verbs[] = {{.object = "topic"}, {0}};
-
 static const struct example console_examples[] = {
 	{"kavka console orders", "watch a topic and type records"},
 	{"kavka console orders -K :", "lines are key:value"},
@@ -55,7 +53,7 @@ const struct command cmd_console = {
 	.name = "console",
 	.summary = "produce and consume interactively",
 	.section = SECTION_RECORDS,
-	.verbs = console_verbs,
+	.object = "topic",
 	.examples = console_examples,
 	.first_steps = console_first_steps,
 	.opt_groups = console_opt_groups,

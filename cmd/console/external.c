@@ -21,8 +21,8 @@ bool external_is_offered(const struct command *command)
 {
 	if (!command || strcmp(command->name, "console") == 0)
 		return false;
-	for (const struct command *const *sub = command->subs; sub && *sub; sub++)
-		if (opt_has(*sub, "command-config"))
+	for (const struct command *const *sub = command->verbs; sub && *sub; sub++)
+		if ((*sub)->opts && opt_has(*sub, "command-config"))
 			return true;
 	return opt_has(command, "command-config");
 }

@@ -104,11 +104,6 @@ static const struct opt consumer_opts[] = {
 	OPT_END,
 };
 
-static const struct verb consumer_verbs[] = {
-	{.object = "topic"},
-	{0},
-};
-
 static const struct example consumer_examples[] = {
 	{"kavka consumer orders", "print records as they arrive"},
 	{"kavka consumer orders --from-beginning --exit", "print all records and exit"},
@@ -168,7 +163,7 @@ const struct command cmd_consumer = {
 	.java_class = "ConsoleConsumer",
 	.aliases = consumer_aliases,
 	.also = "consume",
-	.verbs = consumer_verbs,
+	.object = "topic",
 	.dialect = JOPT,
 	.summary = "consume and print the records of topics",
 	.intro = consumer_intro,

@@ -35,11 +35,6 @@ static const struct opt share_opts[] = {
 	OPT_END,
 };
 
-static const struct verb share_verbs[] = {
-	{.object = "topic"},
-	{0},
-};
-
 static const struct example share_consumer_examples[] = {
 	{"kavka share-consumer orders", "consume as a share group member"},
 	{"kavka share-consumer orders -G workers --max-messages 1",
@@ -64,7 +59,7 @@ const struct command cmd_share_consumer = {
 	.name = "share-consumer",
 	.alias = "kafka-console-share-consumer",
 	.java_class = "ConsoleShareConsumer",
-	.verbs = share_verbs,
+	.object = "topic",
 	.dialect = JOPT,
 	.summary = "consume and print records as a member of a share group",
 	.intro = "This tool helps to read data from Kafka topics using share groups and outputs it "

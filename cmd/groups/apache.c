@@ -108,25 +108,26 @@ static int apache_check_action(const struct groups *g, struct err *err)
 {
 	const struct groups_args *args = g->args;
 
-	if (args->reset_offsets)
+	if (verb_is(g->run, "reset"))
 		return apache_check_reset(g, err);
-	if (args->delete &&g->types == GROUPS_SHARE)
+	if (verb_is(g->run, "delete") && g->types == GROUPS_SHARE)
 		return apache_check_share_delete(args, err);
-	if ((args->describe || args->delete) && !groups_has_scope(args))
+	if (verb_is(g->run, "describe delete") && !groups_has_scope(args))
 		return err_set(err, E_USAGE,
 			       "Option [%s] takes one of these options: [group], [all-groups]",
-			       args->describe ? "describe" : "delete");
+			       g->run->verb->flag);
 	return 0;
 }
 
 /* kafka-streams-groups accepts --dry-run and --execute only for a reset, and a reset deletes
  * internal topics only with --execute. */
-static int apache_check_streams(const struct groups_args *args, struct err *err)
+static int apache_check_streams(const struct run *run, const struct groups_args *args,
+				struct err *err)
 {
-	if ((args->dry_run || args->execute) && !args->reset_offsets)
+	if ((args->dry_run || args->execute) && !verb_is(run, "reset"))
 		return err_set(err, E_USAGE,
 			       "Only Option [reset-offsets] accepts [execute] or [dry-run]");
-	if (args->reset_offsets && !args->execute &&
+	if (verb_is(run, "reset") && !args->execute &&
 	    (args->all_internal_topics || args->internal_topics.count > 0))
 		return err_set(err, E_USAGE,
 			       "Option [delete-%s] takes [execute] when [reset-offsets] is used.",
@@ -140,7 +141,7 @@ int groups_apache_check(const struct groups *g, struct err *err)
 	const struct run *run = g->run;
 	int rc;
 
-	if (!g->args->list && groups_given(run, "type"))
+	if (!verb_is(run, "list") && groups_given(run, "type"))
 		return err_set(err, E_USAGE,
 			       "Option(s) [type] are unavailable given other options on the "
 			       "command line");
@@ -150,7 +151,7 @@ int groups_apache_check(const struct groups *g, struct err *err)
 	if (rc == 0)
 		rc = groups_check_action(g, err);
 	if (rc == 0 && g->types == GROUPS_STREAMS)
-		rc = apache_check_streams(g->args, err);
+		rc = apache_check_streams(run, g->args, err);
 	if (rc == 0)
 		rc = groups_check_conflicts(g, err);
 	if (rc == 0)
@@ -409,9 +410,9 @@ int groups_apache_refuse(const struct run *run, const struct err *err)
 
 /* Failures of single groups or partitions show only in the output, except with --topology. Apache's
  * tools have no --peek, which keeps kavka's codes. */
-int groups_apache_exit_code(const struct groups_args *args, int code)
+int groups_apache_exit_code(const struct groups *g, int code)
 {
-	if (args->peek)
+	if (verb_is(g->run, "peek"))
 		return code;
-	return args->topology && code != EXIT_OK ? EXIT_FAILED : EXIT_OK;
+	return g->args->topology && code != EXIT_OK ? EXIT_FAILED : EXIT_OK;
 }

@@ -43,13 +43,12 @@ static const struct opt groups_opts[] = {
 	{"all-topics", OPT_FLAG, AT(all_topics),
 	 .help = "All topics for which the group has committed offsets; the default for "
 		 "--reset-offsets when no topic is given."},
-	{"to", OPT_STRING, AT(to), .arg = "position", .flags = OPT_OWN, .needs = "reset-offsets",
+	{"to", OPT_STRING, AT(to), .arg = "position", .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .complete = COMPLETE_WORDS, .words = "earliest latest",
 	 .summary = "earliest, latest, an offset, -N or a time",
 	 .help = "Reset to this position: earliest, latest, an offset, -N from the end, +N from "
 		 "the beginning, or a time such as 1h or 2026-08-01."},
-	/* All rows below this one need it. */
-	{"peek", OPT_FLAG, AT(peek), .flags = OPT_OWN,
+	{"peek", OPT_VERB, .flags = OPT_OWN,
 	 .summary = "Print the next records of a group",
 	 .help = "Print the next records at a group's offsets, without joining it or committing."},
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "count", .brief = 'c', .flags = OPT_OWN,
@@ -97,58 +96,65 @@ static const struct opt streams_opts[] = {
 	OPT_END,
 };
 
-static const struct verb groups_verbs[] = {
-	{"list ls get", "list", "group",
-	 .summary = "list groups",
-	 .options = "topic state",
-	 .examples = EXAMPLES(
-		 {"kavka groups list", "list the consumer groups"},
-		 {"kavka groups list -t orders", "those that read a topic"})},
-	{"describe show info lag", "describe", "group", .operands = "group ...",
-	 .summary = "show offsets and lag, members or state",
-	 .options = "all-groups members offsets state topology age lag-only watch verbose",
-	 .most_used = "all-groups members state age watch verbose json",
-	 .examples = EXAMPLES(
-		 {"kavka groups describe billing", "show the lag of each partition"},
-		 {"kavka groups describe billing --members", "show the members"})},
-	{"peek", "peek", "group", .operands = "group",
-	 .summary = "print the records that a group reads next",
-	 .options = "topic max-messages isolation-level format pretty null formatter-property"
-		    " "
-		    CSV_OUTPUT_OPT_NAMES " " DECODING_OPT_NAMES,
-	 .most_used = "max-messages format value-format json",
-	 .examples = EXAMPLES(
-		 {"kavka groups peek billing", "the next record of each partition"})},
-	{"delete remove rm", "delete", "group", .operands = "group ...",
-	 .summary = "delete groups that have no members",
-	 .options = "all-groups dry-run delete-all-internal-topics",
-	 .most_used = "all-groups dry-run json",
-	 .examples = EXAMPLES(
-		 {"kavka groups delete billing --dry-run", "check that it can be deleted"},
-		 {"kavka groups delete billing", "delete it and its offsets"})},
-	{"reset seek", "reset-offsets", "group", .operands = "group ...",
-	 .summary = "reset the offsets of groups that have no members",
-	 .options = "topic all-topics all-groups to to-earliest to-latest to-datetime "
-		    "by-duration to-offset shift-by to-current from-file export dry-run "
-		    "execute delete-internal-topic delete-all-internal-topics",
-	 .most_used = "topic to to-earliest to-latest shift-by all-groups export execute json",
-	 .examples = EXAMPLES(
-		 {"kavka groups reset billing --to earliest", "show the plan"},
-		 {"kavka groups reset billing -t orders --to 1h --execute",
-		  "replay the last hour"})},
-	{"delete-offsets", "delete-offsets", "group", .operands = "group",
-	 .summary = "delete a group's offsets in some topics",
-	 .options = "topic all-topics",
-	 .examples = EXAMPLES(
-		 {"kavka groups describe billing", "show its topics"},
-		 {"kavka groups delete-offsets billing -t orders", "delete one topic's offsets"})},
-	{0},
+#define SCENARIO_OPT_NAMES \
+	"to-earliest to-latest to-datetime by-duration to-offset shift-by to-current from-file"
+
+static const struct command *const groups_verbs[] = {
+	VERB("list", .also = "ls get", .flag = "list", .act = groups_run_list, .is_read_only = true,
+	     .object = "group", .summary = "list groups", .options = "topic state",
+	     .ignores = SCENARIO_OPT_NAMES " export execute all-topics dry-run",
+	     .examples = EXAMPLES({"kavka groups list", "list the consumer groups"},
+				  {"kavka groups list -t orders", "those that read a topic"})),
+	VERB("describe", .also = "show info lag", .flag = "describe", .act = groups_run_describe,
+	     .is_read_only = true, .object = "group", .words = "group ...",
+	     .summary = "show offsets and lag, members or state",
+	     .options = "all-groups members offsets state topology age lag-only watch verbose",
+	     .ignores = SCENARIO_OPT_NAMES " export execute all-topics dry-run",
+	     .most_used = "all-groups members state age watch verbose json",
+	     .examples =
+		     EXAMPLES({"kavka groups describe billing", "show the lag of each partition"},
+			      {"kavka groups describe billing --members", "show the members"})),
+	VERB("peek", .flag = "peek", .act = groups_run_peek, .is_read_only = true,
+	     .object = "group", .words = "group",
+	     .summary = "print the records that a group reads next",
+	     .options = "topic max-messages isolation-level format pretty null "
+			"formatter-property " CSV_OUTPUT_OPT_NAMES " " DECODING_OPT_NAMES,
+	     .ignores = SCENARIO_OPT_NAMES, .most_used = "max-messages format value-format json",
+	     .examples =
+		     EXAMPLES({"kavka groups peek billing", "the next record of each partition"})),
+	VERB("delete", .also = "remove rm", .flag = "delete", .act = groups_delete,
+	     .object = "group", .words = "group ...",
+	     .summary = "delete groups that have no members",
+	     .options = "all-groups dry-run delete-all-internal-topics",
+	     .ignores = SCENARIO_OPT_NAMES " export execute all-topics",
+	     .most_used = "all-groups dry-run json",
+	     .examples = EXAMPLES(
+		     {"kavka groups delete billing --dry-run", "check that it can be deleted"},
+		     {"kavka groups delete billing", "delete it and its offsets"})),
+	VERB("reset", .also = "seek", .flag = "reset-offsets", .act = groups_reset,
+	     .object = "group", .words = "group ...",
+	     .summary = "reset the offsets of groups that have no members",
+	     .options = "topic all-topics all-groups to " SCENARIO_OPT_NAMES
+			" export dry-run execute delete-internal-topic delete-all-internal-topics",
+	     .most_used = "topic to to-earliest to-latest shift-by all-groups export execute json",
+	     .examples = EXAMPLES({"kavka groups reset billing --to earliest", "show the plan"},
+				  {"kavka groups reset billing -t orders --to 1h --execute",
+				   "replay the last hour"})),
+	VERB("delete-offsets", .flag = "delete-offsets", .act = groups_delete_offsets,
+	     .object = "group", .words = "group",
+	     .summary = "delete a group's offsets in some topics", .options = "topic all-topics",
+	     .ignores = SCENARIO_OPT_NAMES " export execute",
+	     .examples = EXAMPLES({"kavka groups describe billing", "show its topics"},
+				  {"kavka groups delete-offsets billing -t orders",
+				   "delete one topic's offsets"})),
+	NULL,
 };
 
 static const struct command cmd_share_groups = {
 	.name = "groups",
 	.alias = "kafka-share-groups",
 	.java_class = "ShareGroupCommand",
+	.verbs = groups_verbs,
 	.dialect = JOPT,
 	.summary = "list, describe, delete or reset share groups",
 	.intro = "This tool helps to list, describe, reset and delete share groups.",
@@ -162,6 +168,7 @@ static const struct command cmd_streams_groups = {
 	.name = "groups",
 	.alias = "kafka-streams-groups",
 	.java_class = "StreamsGroupCommand",
+	.verbs = groups_verbs,
 	.dialect = JOPT,
 	.summary = "list, describe, delete or reset streams groups",
 	.intro = "This tool helps to list, or describe streams groups.",
@@ -270,7 +277,7 @@ static int groups_exit_code(const struct groups *g, int code)
 	if (g->interrupted_code)
 		return g->interrupted_code;
 	if (g->run->is_apache)
-		return groups_apache_exit_code(g->args, code);
+		return groups_apache_exit_code(g, code);
 	return g->is_partial ? EXIT_PARTIAL : code;
 }
 
@@ -309,7 +316,7 @@ static void groups_preconnect(struct client_watcher *w)
 {
 	const struct groups *g = CONTAINER_OF(w, struct groups, watcher);
 
-	if (g->args->describe || g->args->peek || g->args->reset_offsets)
+	if (verb_is(g->run, "describe peek reset"))
 		client_preconnect(g->client);
 }
 
@@ -323,42 +330,29 @@ static int groups_run(struct run *run, void *data)
 			   .types = groups_types(run)};
 	struct connection connection;
 	struct err err = {0};
-	int rc, code = EXIT_OK;
+	int rc;
 
-	if ((!args->peek && output_format(&args->output, &g.format, &err) < 0) ||
+	if ((!verb_is(run, "peek") && output_format(&args->output, &g.format, &err) < 0) ||
 	    groups_check(&g, &err) < 0 ||
 	    (args->type && groups_types_parse(args->type, &g.types, &err) < 0))
 		return help_usage(run, &err);
 	if (args->validate_regex)
 		return groups_exit_code(&g, run_validate_regex(args, g.format));
-	if (args->list || args->describe)
+	if (verb_is(run, "list describe"))
 		output_for_reader(run, &args->output, &g.format);
 	/* Apache's text has no column for it. */
 	if (args->age && g.format == OUTPUT_TEXT)
 		g.format = OUTPUT_TABLE;
-	g.allows_partial = !g.policy.requires_complete_results &&
-			   (args->list || args->describe || args->peek) && !opt_given(run, "watch");
+	g.allows_partial = !g.policy.requires_complete_results && run->verb->is_read_only &&
+			   !opt_given(run, "watch");
 	rc = groups_open(&g, &connection, &err);
 	if (rc < 0)
 		return groups_failure(run, &err);
 	g.client = connection.client;
 	g.watcher.metadata_changed = groups_preconnect;
 	client_watch(g.client, &g.watcher);
-	if (args->list)
-		rc = groups_run_list(&g, &err);
-	else if (opt_given(run, "watch"))
-		rc = groups_run_watch(&g, &err);
-	else if (args->describe)
-		rc = groups_run_describe(&g, &code, &err);
-	else if (args->peek)
-		rc = groups_run_peek(&g, &code, &err);
-	else if (args->delete)
-		rc = groups_delete(&g, &code, &err);
-	else if (args->reset_offsets)
-		rc = groups_reset(&g, &code, &err);
-	else
-		rc = groups_delete_offsets(&g, &code, &err);
+	rc = run->verb->act(&g, &err);
 	client_unwatch(&g.watcher);
 	connect_close(&connection);
-	return rc < 0 ? groups_failure(run, &err) : groups_exit_code(&g, code);
+	return rc < 0 ? groups_failure(run, &err) : groups_exit_code(&g, g.exit_code);
 }

@@ -96,17 +96,19 @@ static int check_delete_offsets(const struct groups *g, struct err *err)
 
 static int check_peek(const struct groups *g, struct err *err)
 {
-	const struct opt *peek = opt_find(g->run->command->opts, "peek", strlen("peek"));
+	const struct run *run = g->run;
 
-	if (g->args->peek && g->args->groups.count != 1)
-		return err_set(err, E_USAGE, "--peek requires exactly one %s",
-			       g->run->verb ? "group" : "--group");
-	if (g->args->peek && opt_conflict(g->run, "format", "output json", err) < 0)
-		return E_USAGE;
-	if (g->args->peek)
-		return opt_conflict(g->run, "peek", "execute dry-run export all-topics", err);
-	for (const struct opt *o = peek; o && o->name; o++)
-		if (opt_given(g->run, o->name))
+	if (verb_is(run, "peek") && g->args->groups.count != 1)
+		return err_set(err, E_USAGE, "%s%s requires exactly one %s", VERB_TYPED(run),
+			       run->verb_word ? "group" : "--group");
+	if (verb_is(run, "peek")) {
+		if (opt_conflict(run, "format", "output json", err) < 0 ||
+		    groups_check_conflicts(g, err) < 0)
+			return E_USAGE;
+		return verb_check(run, VERB_FIRST, err);
+	}
+	for (const struct opt *o = run->command->opts; !run->verb_word && o->name; o++)
+		if (verb_refuses(run, o) && verb_of_option(run->command, o)->act == groups_run_peek)
 			return err_set(err, E_USAGE, "--%s requires --peek", o->name);
 	return 0;
 }
@@ -115,7 +117,7 @@ int groups_check_mode(const struct groups *g, struct err *err)
 {
 	if (check_peek(g, err) < 0)
 		return E_USAGE;
-	if (g->args->reset_offsets && g->args->dry_run && g->args->execute)
+	if (verb_is(g->run, "reset") && g->args->dry_run && g->args->execute)
 		return err_set(
 			err, E_USAGE,
 			"Option [reset-offsets] only accepts one of [execute] and [dry-run]");
@@ -124,13 +126,13 @@ int groups_check_mode(const struct groups *g, struct err *err)
 
 int groups_check_action(const struct groups *g, struct err *err)
 {
-	if (g->args->describe)
+	if (verb_is(g->run, "describe"))
 		return check_describe(g, err);
-	if (g->args->delete)
+	if (verb_is(g->run, "delete"))
 		return check_delete(g, err);
-	if (g->args->delete_offsets)
+	if (verb_is(g->run, "delete-offsets"))
 		return check_delete_offsets(g, err);
-	return g->args->reset_offsets ? check_reset(g, err) : 0;
+	return verb_is(g->run, "reset") ? check_reset(g, err) : 0;
 }
 
 int groups_check_conflicts(const struct groups *g, struct err *err)
@@ -150,10 +152,11 @@ int groups_check_conflicts(const struct groups *g, struct err *err)
 
 static int check_type(const struct groups *g, struct err *err)
 {
-	if (g->args->list || !opt_given(g->run, "type"))
+	if (verb_is(g->run, "list") || !opt_given(g->run, "type"))
 		return 0;
 	/* An empty type, as from an unset variable, must not change all groups of every type. */
-	return g->args->type && (*g->args->type || g->args->describe || !g->args->all_groups)
+	return g->args->type && (*g->args->type || verb_is(g->run, "describe") ||
+				 !g->args->all_groups)
 		       ? 0
 		       : err_set(err, E_USAGE,
 				 "--type requires a value: classic, consumer, share or streams");
@@ -165,28 +168,29 @@ static int check_own_action(const struct groups *g, struct err *err)
 	const struct groups_args *args = g->args;
 	const struct run *run = g->run;
 
-	if ((args->describe || args->delete || args->reset_offsets) && !groups_has_scope(args))
-		return err_set(err, E_USAGE, "--%s requires %s or --all-groups",
-			       verb_given(run)->action, run->verb ? "a group" : "--group GROUP");
-	if (args->list && args->groups.count > 0 && run->verb)
-		return err_set(err, E_USAGE, "--list takes no group");
-	if (args->delete_offsets &&
+	if (verb_is(run, "describe delete reset") && !groups_has_scope(args))
+		return err_set(err, E_USAGE, "%s%s requires %s or --all-groups", VERB_TYPED(run),
+			       run->verb_word ? "a group" : "--group GROUP");
+	if (verb_is(run, "list") && args->groups.count > 0 && run->verb_word)
+		return err_set(err, E_USAGE, "%s takes no group", run->verb_word);
+	if (verb_is(run, "delete-offsets") &&
 	    (args->groups.count == 0 || (args->topics.count == 0 && !args->all_topics)))
-		return err_set(err, E_USAGE, "--delete-offsets requires a group and --topic");
-	if (args->describe && args->state)
-		return err_set(err, E_USAGE, "--state takes no value with --describe");
+		return err_set(err, E_USAGE, "%s%s requires a group and --topic", VERB_TYPED(run));
+	if (verb_is(run, "describe") && args->state)
+		return err_set(err, E_USAGE, "--state takes no value with %s%s", VERB_TYPED(run));
 	if (opt_given_count(run, "members offsets state topology") > 1)
 		return err_set(err, E_USAGE,
 			       "--members, --offsets, --state and --topology cannot be combined");
-	if (args->reset_offsets)
-		return opt_conflict(run, "execute", "dry-run", err);
-	return opt_conflict(run, "topic", "delete", err);
+	return verb_is(run, "reset") ? opt_conflict(run, "execute", "dry-run", err) : 0;
 }
 
-static void check_ignored(const struct run *run, const char *option, const char *condition)
+static void check_ignored(struct run *run, const char *option, const char *condition)
 {
+	const struct opt *foreign = verb_foreign_option(run);
+
 	if (opt_given(run, option))
 		print_error("%s: warning: --%s has no effect %s\n", run->name, option, condition);
+	run->has_warned_of_option |= foreign && strcmp(foreign->name, option) == 0;
 }
 
 /* Released versions accept these combinations. */
@@ -194,7 +198,7 @@ static void check_effects(const struct groups *g)
 {
 	const struct groups_args *args = g->args;
 
-	if (!args->reset_offsets) {
+	if (!verb_is(g->run, "reset")) {
 		for (unsigned i = 0; i < ARRAY_LEN(scenarios); i++)
 			check_ignored(g->run, scenarios[i], "except in a reset");
 		check_ignored(g->run, "export", "except in a reset");
@@ -215,20 +219,16 @@ static int check_own(const struct groups *g, struct err *err)
 
 	if (check_type(g, err) < 0 || check_own_action(g, err) < 0 || groups_check_mode(g, err) < 0)
 		return E_USAGE;
-	rc = groups_check_action(g, err);
+	rc = groups_check_conflicts(g, err);
 	if (rc == 0)
-		rc = opt_conflict(run, "dry-run", "delete-offsets", err);
-	if (rc == 0 && args->delete_offsets)
+		rc = verb_check(run, OPTION_FIRST, err);
+	if (rc == 0)
+		rc = groups_check_action(g, err);
+	if (rc == 0 && verb_is(run, "delete-offsets"))
 		rc = opt_conflict(run, "all-topics", "topic", err);
 	if (rc == 0)
-		rc = groups_check_conflicts(g, err);
-	if (rc == 0)
-		rc = opt_conflict(run, "all-groups", "list delete-offsets", err);
-	if (rc == 0)
-		rc = opt_conflict(run, "topic", "describe", err);
-	if (rc == 0)
 		check_effects(g);
-	if (rc == 0 && args->reset_offsets && !args->dry_run && !args->execute &&
+	if (rc == 0 && verb_is(run, "reset") && !args->dry_run && !args->execute &&
 	    check_has_scenario(run))
 		print_error("kavka groups: dry run; add --execute to apply it\n");
 	return rc;
@@ -284,17 +284,19 @@ int groups_check(const struct groups *g, struct err *err)
 {
 	const struct groups_args *args = g->args;
 	const struct run *run = g->run;
+	const char *one_action =
+		arena_printf(g->arena,
+			     "Command must include exactly one action: --list, --describe, "
+			     "--delete, --reset-offsets, %s",
+			     g->types == GROUPS_SHARE     ? "--delete-offsets."
+			     : g->types == GROUPS_STREAMS ? "or --delete-offsets."
+							  : "--delete-offsets, --validate-regex");
 
 	if (!args->validate_regex && !connect_has_server(run))
 		return opt_require(run, "bootstrap-server", err);
-	if (args->list + args->describe + args->peek + args->delete + args->reset_offsets +
-		    args->delete_offsets + (args->validate_regex != NULL) !=
-	    1)
-		return err_set(err, E_USAGE,
-			       "Command must include exactly one action: --list, "
-			       "--describe, --delete, --reset-offsets, %s",
-			       g->types == GROUPS_SHARE     ? "--delete-offsets."
-			       : g->types == GROUPS_STREAMS ? "or --delete-offsets."
-							    : "--delete-offsets, --validate-regex");
+	if (args->validate_regex && run->verb)
+		return err_set(err, E_USAGE, "%s", one_action);
+	if (!args->validate_regex && verb_require_one(run, one_action, err) < 0)
+		return E_USAGE;
 	return run->is_apache ? groups_apache_check(g, err) : check_own(g, err);
 }

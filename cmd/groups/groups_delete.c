@@ -209,8 +209,9 @@ static void delete_print_own(struct groups *g, const struct str *names, const st
 	}
 }
 
-int groups_delete(struct groups *g, int *code, struct err *err)
+int groups_delete(void *ctx, struct err *err)
 {
+	struct groups *g = ctx;
 	struct err *errors, *topic_errors;
 	struct str *names;
 	size_t count, failed = 0, first = 0;
@@ -255,7 +256,8 @@ int groups_delete(struct groups *g, int *code, struct err *err)
 	else
 		delete_print_own(g, names, errors, count);
 	if (failed > 0)
-		*code = failed < count ? EXIT_PARTIAL : help_exit_code(g->run, &errors[first]);
+		g->exit_code =
+			failed < count ? EXIT_PARTIAL : help_exit_code(g->run, &errors[first]);
 	return 0;
 }
 
@@ -414,8 +416,9 @@ static int delete_all_topics(struct groups *g, struct str group, struct position
 	return rc < 0 ? rc : groups_committed(g, &view, items, count, err);
 }
 
-int groups_delete_offsets(struct groups *g, int *code, struct err *err)
+int groups_delete_offsets(void *ctx, struct err *err)
 {
+	struct groups *g = ctx;
 	struct str group = str_of(g->args->groups.items[0]);
 	struct position *items = NULL;
 	size_t count = 0;
@@ -452,7 +455,7 @@ int groups_delete_offsets(struct groups *g, int *code, struct err *err)
 		done |= items[i].error == 0;
 	}
 	if (failed)
-		*code = done ? EXIT_PARTIAL : EXIT_FAILED;
+		g->exit_code = done ? EXIT_PARTIAL : EXIT_FAILED;
 	if (g->format == OUTPUT_JSON) {
 		offsets_print_json(group, items, count);
 		return 0;

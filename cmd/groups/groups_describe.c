@@ -177,8 +177,9 @@ static void describe_marks(const struct groups *g, const struct group_view *view
 
 /* A group that cannot be read is reported and sets the exit code, and the others are described,
  * unless the policy requires complete results. */
-int groups_run_describe(struct groups *g, int *code, struct err *err)
+int groups_run_describe(void *ctx, struct err *err)
 {
+	struct groups *g = ctx;
 	bool needs_offsets = g->format != OUTPUT_TEXT || g->args->lag_only ||
 			     describe_which(g) == GROUPS_TABLE_OFFSETS;
 	struct group_view *views;
@@ -186,8 +187,10 @@ int groups_run_describe(struct groups *g, int *code, struct err *err)
 	size_t count, kept = 0;
 	int rc;
 
+	if (opt_given(g->run, "watch"))
+		return groups_run_watch(g, err);
 	if (g->args->topology)
-		return streams_describe_topologies(g, code, err);
+		return streams_describe_topologies(g, &g->exit_code, err);
 	rc = groups_selected(g, &views, &count, err);
 	if (rc == 0)
 		rc = groups_read_all(g, views, count, needs_offsets, err);
@@ -206,7 +209,7 @@ int groups_run_describe(struct groups *g, int *code, struct err *err)
 			return why->code;
 		}
 		print_error("%s: %s\n", g->run->name, err_message(why));
-		*code = help_exit_code(g->run, why);
+		g->exit_code = help_exit_code(g->run, why);
 	}
 	rc = g->args->age ? groups_read_ages(g, views, kept, err)
 			  : groups_read_lags(g, views, kept, err);
@@ -214,13 +217,13 @@ int groups_run_describe(struct groups *g, int *code, struct err *err)
 		rc = describe_check_lags(&views[i], err);
 	if (rc < 0)
 		return rc;
-	describe_print(g, views, kept, code);
+	describe_print(g, views, kept, &g->exit_code);
 	for (size_t i = 0; i < kept; i++) {
-		describe_failures(g, &views[i], code);
-		groups_report_ages(g, &views[i], code);
+		describe_failures(g, &views[i], &g->exit_code);
+		groups_report_ages(g, &views[i], &g->exit_code);
 		describe_marks(g, &views[i]);
 	}
-	if (*code != EXIT_OK && kept > 0 && kept < count)
-		*code = EXIT_PARTIAL;
+	if (g->exit_code != EXIT_OK && kept > 0 && kept < count)
+		g->exit_code = EXIT_PARTIAL;
 	return 0;
 }

@@ -6,6 +6,7 @@
 #include "cmd/cli/connect.h"
 #include "cmd/cli/decoding.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/verb.h"
 #include "cmd/groups/groups_print.h"
 
 #include "client/admin_group.h"
@@ -16,7 +17,6 @@
 struct groups_args {
 	struct cluster_args cluster;
 	struct output_args output;
-	bool list, describe, delete, reset_offsets, delete_offsets;
 	const char *validate_regex;
 	struct opt_list groups, topics;
 	bool all_groups, all_topics;
@@ -36,7 +36,6 @@ struct groups_args {
 	const char *config_file;
 	bool force;
 
-	bool peek;
 	int64_t max_messages;
 	const char *isolation_level;
 	struct formatter_args formatter;
@@ -80,6 +79,7 @@ struct groups {
 	unsigned types; /* the groups it is about: bits 1 << enum group_type */
 	/* Brokers that fail are reported and skipped; `is_partial` is then set. */
 	bool allows_partial, is_partial;
+	int exit_code;        /* under kavka's name, if the verb has failed for some */
 	int interrupted_code; /* the exit code if a signal has cut the output short; else 0 */
 	struct client_watcher watcher;
 	struct reset_logs *logs; /* lookups that the groups of a reset share; may be NULL */
@@ -212,7 +212,7 @@ void groups_apache_print_offsets_error(const struct err *why);
 int groups_apache_failure(const struct run *run, const struct err *err);
 int groups_apache_refuse(const struct run *run, const struct err *err);
 /* The exit code of an action that ran to its end and would exit with `code` under kavka's name. */
-int groups_apache_exit_code(const struct groups_args *args, int code);
+int groups_apache_exit_code(const struct groups *g, int code);
 
 /* ---- groups_unread.c ------------------------------------------------------------------------ */
 
@@ -261,15 +261,11 @@ MUST_USE int streams_describe_topologies(struct groups *g, int *code, struct err
 MUST_USE int groups_topic_args(struct groups *g, struct position **out, size_t *count,
 			       struct metadata_index *topics, struct err *err);
 
-/* The actions set *code to the exit code under kavka's name when something failed for some. */
-MUST_USE int groups_run_list(struct groups *g, struct err *err);
-MUST_USE int groups_run_describe(struct groups *g, int *code, struct err *err);
-MUST_USE int groups_run_peek(struct groups *g, int *code, struct err *err);
+/* `ctx` is a struct groups. */
+verb_fn groups_run_list, groups_run_describe, groups_run_peek;
+verb_fn groups_reset, groups_delete, groups_delete_offsets;
 /* --describe --watch: until it is interrupted, or stdout is closed. */
 MUST_USE int groups_run_watch(struct groups *g, struct err *err);
-MUST_USE int groups_reset(struct groups *g, int *code, struct err *err);
-MUST_USE int groups_delete(struct groups *g, int *code, struct err *err);
-MUST_USE int groups_delete_offsets(struct groups *g, int *code, struct err *err);
 
 int position_cmp(const void *a, const void *b); /* by topic, partition */
 /* Sorts them and drops repeated partitions; returns how many are left. */

@@ -194,8 +194,9 @@ static int list_readers(struct groups *g, struct group_view **out, size_t *count
 	return rc;
 }
 
-int groups_run_list(struct groups *g, struct err *err)
+int groups_run_list(void *ctx, struct err *err)
 {
+	struct groups *g = ctx;
 	const struct groups_args *args = g->args;
 	struct groups_list_columns columns = {.type = groups_given(g->run, "type"),
 					      .state = opt_given(g->run, "state")};

@@ -246,8 +246,9 @@ static int peeking_print(struct peeking *k, int *code, struct err *err)
 	return 0;
 }
 
-int groups_run_peek(struct groups *g, int *code, struct err *err)
+int groups_run_peek(void *ctx, struct err *err)
 {
+	struct groups *g = ctx;
 	struct peeking k = {
 		.g = g,
 		.peek = {.record_count = g->args->max_messages, .arena = g->arena},
@@ -260,7 +261,7 @@ int groups_run_peek(struct groups *g, int *code, struct err *err)
 	if (rc == 0)
 		rc = peeking_read(&k, err);
 	if (rc == 0)
-		rc = peeking_print(&k, code, err);
+		rc = peeking_print(&k, &g->exit_code, err);
 	decoding_fini(&k.decoding);
 	return rc;
 }

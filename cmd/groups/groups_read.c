@@ -81,7 +81,7 @@ static bool list_probe_offline(const struct groups *g, const struct group_view *
 int groups_list_checked(struct groups *g, unsigned types, struct group_view **out, size_t *count,
 			struct err *err)
 {
-	bool changes_groups = g->args->reset_offsets || g->args->delete;
+	bool changes_groups = verb_is(g->run, "reset delete");
 	int rc;
 
 	if (!g->allows_partial && !changes_groups)
@@ -154,7 +154,7 @@ int groups_query(struct groups *g, struct group_query query, struct group_view *
 	int rc;
 
 	query.fails_fast = g->allows_partial;
-	query.caches_coordinators = !g->args->describe && !g->args->peek;
+	query.caches_coordinators = !verb_is(g->run, "describe peek");
 	rc = admin_groups_read(g->client, &query, views, count, g->arena, err);
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		view_check(g, &views[i]);
@@ -481,7 +481,7 @@ size_t groups_each_topic(struct groups *g, const struct group_view *views, size_
 int groups_read_lags(struct groups *g, struct group_view *views, size_t count, struct err *err)
 {
 	/* --peek has selected its rows, and Apache's text has no total. */
-	bool keeps_rows = (g->args->peek && g->args->topics.count > 0) ||
+	bool keeps_rows = (verb_is(g->run, "peek") && g->args->topics.count > 0) ||
 			  (g->policy.omits_advice && g->format == OUTPUT_TEXT &&
 			   !groups_given(g->run, "watch"));
 	struct inputs *inputs = arena_array(g->arena, count + 1, sizeof(*inputs));

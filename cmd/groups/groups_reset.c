@@ -386,7 +386,8 @@ int reset_parse_target(const struct groups *g, struct place *out, struct err *er
 		*out = (struct place){PLACE_OFFSET, args->to_offset};
 	else if (!g->run->is_apache)
 		return err_set(err, E_USAGE,
-			       "--reset-offsets requires --to POSITION, --shift-by or --from-file");
+			       "%s%s requires --to POSITION, --shift-by or --from-file",
+			       VERB_TYPED(g->run));
 	else
 		return err_set(
 			err, E_USAGE,
@@ -807,8 +808,9 @@ static void reset_print(struct groups *g, const struct reset_plan *plan, bool wi
 		groups_print_reset(g->arena, plan->rows, count);
 }
 
-int groups_reset(struct groups *g, int *code, struct err *err)
+int groups_reset(void *ctx, struct err *err)
 {
+	struct groups *g = ctx;
 	struct reset_plan plan = {0};
 	struct group_view *views;
 	size_t count = 0;
@@ -820,7 +822,7 @@ int groups_reset(struct groups *g, int *code, struct err *err)
 		rc = reset_file_read(g, is_single ? views[0].id : STR_NULL, &plan.file, err);
 	if (rc == 0 && g->args->from_file && g->args->all_groups &&
 	    !g->policy.selects_unlisted_groups)
-		rc = reset_select_by_file(g, &plan, views, &count, code, err);
+		rc = reset_select_by_file(g, &plan, views, &count, &g->exit_code, err);
 	if (rc == 0 && !g->args->from_file && g->args->topics.count > 0)
 		rc = groups_topic_args(g, &plan.named, &plan.named_count, &plan.topics, err);
 	if (rc == 0 && plan.named && plan.skips_failures)
@@ -836,7 +838,7 @@ int groups_reset(struct groups *g, int *code, struct err *err)
 		rc = 0;
 	}
 	if (plan.failure_code != EXIT_OK)
-		*code = plan.count > 0 ? EXIT_PARTIAL : plan.failure_code;
+		g->exit_code = plan.count > 0 ? EXIT_PARTIAL : plan.failure_code;
 	if (rc == 0)
 		reset_print(g, &plan, !is_single);
 	free(plan.rows);

@@ -22,7 +22,7 @@ static void unread_add_targets(const struct groups *g, struct peek *peek,
 		if (p->lag <= 0 || unread_offset(p) < 0)
 			continue;
 		/* Without a commit, the next record depends on the consumer's configuration. */
-		if (g->args->peek && p->uncommitted > 0)
+		if (verb_is(g->run, "peek") && p->uncommitted > 0)
 			continue;
 		peek->targets[peek->count] = (struct peek_target){
 			.topic = p->topic, .partition = p->partition, .offset = unread_offset(p)};

@@ -77,11 +77,6 @@ static const struct opt streams_reset_opts[] = {
 	OPT_END,
 };
 
-static const struct verb streams_reset_verbs[] = {
-	{.object = "application-id"},
-	{0},
-};
-
 static const struct example streams_reset_examples[] = {
 	{"kavka streams-reset counts --input-topics lines --dry-run", "preview the reset"},
 	{"kavka streams-reset counts --input-topics lines", "reprocess from the beginning"},
@@ -102,7 +97,7 @@ const struct command cmd_streams_reset = {
 	.name = "streams-reset",
 	.alias = "kafka-streams-application-reset",
 	.java_class = "StreamsResetter",
-	.verbs = streams_reset_verbs,
+	.object = "application-id",
 	.dialect = JOPT,
 	.summary = "reset a Kafka Streams application",
 	.intro = "This tool resets a Kafka Streams application to reprocess its input topics.\n"

@@ -156,103 +156,74 @@ static const struct opt lesson_opts[] = {
 	OPT_END,
 };
 
-/* How the operands of a subcommand are completed. */
-#define OFFER_NONE .complete_words = COMPLETE_NONE
-#define OFFER_REQUEST .complete_words = COMPLETE_REQUEST
-#define OFFER_FILE .complete_words = COMPLETE_FILE
-#define OFFER_LESSON .offer_words = offered_lessons
-#define OFFER_CLIENT .offer_words = offered_settings
-#define OFFER_NODE .offer_names = offered_nodes
+#define NODES(usage) .words = (usage), .offer_names = offered_nodes
+#define SUB(label, rows, function, ...) \
+	VERB(label, .opts = (rows), .run = (function), .args_size = sizeof(struct lab_args), \
+	     __VA_ARGS__)
 
-#define LAB_SUB(id, text, usage, what, rows, others) \
-	static const struct command lab_##id##_command = { \
-		.name = #id, .also = others, .summary = text, .words = usage, \
-		OFFER_##what, .opts = rows, \
-		.args_size = sizeof(struct lab_args), .run = lab_##id##_run, \
-	}
-
-static const struct command lab_up_command = {
-	.name = "up",
-	.also = "create new",
-	.summary = "start a lab, creating it if necessary",
-	.words = "[brokers]",
-	.opts = up_opts,
-	.most_used = "brokers controllers port topic config racks secure registry tiered students "
-		     "listen name",
-	.args_size = sizeof(struct lab_args),
-	.run = lab_up_run,
-};
-
-LAB_SUB(ps, "show the nodes, their leadership and their connectivity", NULL, NONE, ps_opts,
-	"status describe");
-LAB_SUB(stop, "stop nodes gracefully (SIGTERM)", "node ...", NODE, quiet_opts, NULL);
-LAB_SUB(kill, "kill nodes (SIGKILL)", "node ...", NODE, quiet_opts, NULL);
-LAB_SUB(start, "start stopped nodes", "[node ...]", NODE, quiet_opts, NULL);
-LAB_SUB(restart, "perform a rolling restart of nodes", "[node ...]", NODE, restart_opts, NULL);
-LAB_SUB(pause, "suspend nodes (SIGSTOP)", "node ...", NODE, quiet_opts, "freeze");
-LAB_SUB(resume, "resume suspended nodes (SIGCONT)", "[node ...]", NODE, quiet_opts,
-	"unpause continue");
-LAB_SUB(partition, "partition the network between groups of nodes", "group [group ...]", NODE,
-	quiet_opts, "cut split");
-LAB_SUB(heal, "remove all network partitions, delays and request faults", NULL, NONE, quiet_opts,
-	NULL);
-LAB_SUB(slow, "add network latency to nodes", "node ... time", NODE, quiet_opts, "delay");
-LAB_SUB(damage, "flip a byte in a replica, to watch its repair", "node ... topic[:partition]", NODE,
-	quiet_opts, "corrupt");
-LAB_SUB(inject, "inject errors, delays or lost responses into requests", "[request [node ...]]",
-	REQUEST, inject_opts, NULL);
-LAB_SUB(log, "show the log output of nodes", "[node ...]", NODE, log_opts, "logs");
-LAB_SUB(add, "add brokers", NULL, NONE, add_opts, NULL);
-LAB_SUB(down, "stop all nodes and keep their data", NULL, NONE, quiet_opts, NULL);
-LAB_SUB(reset, "stop all nodes and delete the lab", NULL, NONE, quiet_opts, "delete destroy rm");
-LAB_SUB(list, "list all labs", NULL, NONE, list_opts, "ls");
-LAB_SUB(invite, "print each student's join command", "[user ...]", NONE, class_opts,
-	NULL);
-LAB_SUB(join, "join a teacher's lab as a student", "invitation", NONE, join_opts, NULL);
-LAB_SUB(students, "show the students and their progress", "[user ...]", NONE, class_opts, NULL);
-LAB_SUB(password, "reset a student's password and print the new invitation", "user", NONE,
-	class_opts, NULL);
-LAB_SUB(limit, "limit the partitions of students' topics", "count | none [user ...]", NONE,
-	quiet_opts, NULL);
-LAB_SUB(assign, "publish a lesson to the students", "file | --remove lesson", FILE, assign_opts,
-	NULL);
-LAB_SUB(grade, "check each student's work in the cluster", "[lesson [user ...]]", LESSON,
-	grade_opts, NULL);
-LAB_SUB(settings, "print a student's settings for Java, Python or kcat", "[client]", CLIENT,
-	settings_opts, NULL);
-
-static const struct command lab_traffic_command = {
-	.name = "traffic",
-	.summary = "add, slow, stop and kill sample producers and consumers",
-	.words = "[add producer|consumer | slow|stop|kill ...]",
-	.offer_words = offered_traffic,
-	.opts = traffic_opts,
-	.args_size = sizeof(struct lab_args),
-	.run = lab_traffic_run,
-};
-
-static const struct command lab_lesson_command = {
-	.name = "lesson",
-	.also = "lessons learn",
-	.summary = "learn Kafka in short interactive lessons",
-	.words = "[lesson | file]",
-	.offer_words = offered_lessons,
-	.opts = lesson_opts,
-	.args_size = sizeof(struct lab_args),
-	.run = lab_lesson_run,
-};
-
-static const struct command *const lab_subs[] = {
-	&lab_up_command,    &lab_ps_command,     &lab_stop_command,
-	&lab_kill_command,  &lab_start_command,  &lab_restart_command,
-	&lab_pause_command, &lab_resume_command, &lab_partition_command,
-	&lab_heal_command,  &lab_slow_command,   &lab_log_command,
-	&lab_lesson_command,   &lab_down_command,   &lab_reset_command,
-	&lab_add_command, &lab_list_command,  &lab_traffic_command,
-	&lab_invite_command, &lab_join_command,  &lab_students_command,
-	&lab_damage_command, &lab_inject_command, &lab_password_command,
-	&lab_limit_command, &lab_assign_command, &lab_grade_command,
-	&lab_settings_command, NULL,
+static const struct command *const lab_verbs[] = {
+	SUB("up", up_opts, lab_up_run, .also = "create new",
+	    .summary = "start a lab, creating it if necessary", .words = "[brokers]",
+	    .most_used =
+		    "brokers controllers port topic config racks secure registry tiered students "
+		    "listen name"),
+	SUB("ps", ps_opts, lab_ps_run, .also = "status describe",
+	    .summary = "show the nodes, their leadership and their connectivity"),
+	SUB("stop", quiet_opts, lab_stop_run, NODES("node ..."),
+	    .summary = "stop nodes gracefully (SIGTERM)"),
+	SUB("kill", quiet_opts, lab_kill_run, NODES("node ..."), .summary = "kill nodes (SIGKILL)"),
+	SUB("start", quiet_opts, lab_start_run, NODES("[node ...]"),
+	    .summary = "start stopped nodes"),
+	SUB("restart", restart_opts, lab_restart_run, NODES("[node ...]"),
+	    .summary = "perform a rolling restart of nodes"),
+	SUB("pause", quiet_opts, lab_pause_run, .also = "freeze", NODES("node ..."),
+	    .summary = "suspend nodes (SIGSTOP)"),
+	SUB("resume", quiet_opts, lab_resume_run, .also = "unpause continue", NODES("[node ...]"),
+	    .summary = "resume suspended nodes (SIGCONT)"),
+	SUB("partition", quiet_opts, lab_partition_run, .also = "cut split",
+	    NODES("group [group ...]"), .summary = "partition the network between groups of nodes"),
+	SUB("heal", quiet_opts, lab_heal_run,
+	    .summary = "remove all network partitions, delays and request faults"),
+	SUB("slow", quiet_opts, lab_slow_run, .also = "delay", NODES("node ... time"),
+	    .summary = "add network latency to nodes"),
+	SUB("log", log_opts, lab_log_run, .also = "logs", NODES("[node ...]"),
+	    .summary = "show the log output of nodes"),
+	SUB("lesson", lesson_opts, lab_lesson_run, .also = "lessons learn",
+	    .summary = "learn Kafka in short interactive lessons", .words = "[lesson | file]",
+	    .offer_words = offered_lessons),
+	SUB("down", quiet_opts, lab_down_run, .summary = "stop all nodes and keep their data"),
+	SUB("reset", quiet_opts, lab_reset_run, .also = "delete destroy rm",
+	    .summary = "stop all nodes and delete the lab"),
+	SUB("add", add_opts, lab_add_run, .summary = "add brokers"),
+	SUB("list", list_opts, lab_list_run, .also = "ls", .summary = "list all labs"),
+	SUB("traffic", traffic_opts, lab_traffic_run,
+	    .summary = "add, slow, stop and kill sample producers and consumers",
+	    .words = "[add producer|consumer | slow|stop|kill ...]",
+	    .offer_words = offered_traffic),
+	SUB("invite", class_opts, lab_invite_run, .words = "[user ...]",
+	    .summary = "print each student's join command"),
+	SUB("join", join_opts, lab_join_run, .words = "invitation",
+	    .summary = "join a teacher's lab as a student"),
+	SUB("students", class_opts, lab_students_run, .words = "[user ...]",
+	    .summary = "show the students and their progress"),
+	SUB("damage", quiet_opts, lab_damage_run, .also = "corrupt",
+	    NODES("node ... topic[:partition]"),
+	    .summary = "flip a byte in a replica, to watch its repair"),
+	SUB("inject", inject_opts, lab_inject_run, .words = "[request [node ...]]",
+	    .complete_words = COMPLETE_REQUEST,
+	    .summary = "inject errors, delays or lost responses into requests"),
+	SUB("password", class_opts, lab_password_run, .words = "user",
+	    .summary = "reset a student's password and print the new invitation"),
+	SUB("limit", quiet_opts, lab_limit_run, .words = "count | none [user ...]",
+	    .summary = "limit the partitions of students' topics"),
+	SUB("assign", assign_opts, lab_assign_run, .words = "file | --remove lesson",
+	    .complete_words = COMPLETE_FILE, .summary = "publish a lesson to the students"),
+	SUB("grade", grade_opts, lab_grade_run, .words = "[lesson [user ...]]",
+	    .offer_words = offered_lessons, .summary = "check each student's work in the cluster"),
+	SUB("settings", settings_opts, lab_settings_run, .words = "[client]",
+	    .offer_words = offered_settings,
+	    .summary = "print a student's settings for Java, Python or kcat"),
+	NULL,
 };
 
 static const struct opt lab_opts[] = {OPT_END};
@@ -274,7 +245,7 @@ const struct command cmd_lab = {
 	.summary = "run a local cluster and inject faults into it",
 	.opts = lab_opts,
 	.args_size = sizeof(struct lab_args),
-	.subs = lab_subs,
+	.verbs = lab_verbs,
 	.section = SECTION_SERVERS,
 	.examples = lab_examples,
 	.first_steps = lab_first_steps,

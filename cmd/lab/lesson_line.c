@@ -1,6 +1,7 @@
 /* The command lines of a lesson. A lesson is untrusted, and a student types what it says, so no
  * line is passed to a shell, and only what lesson_policy.c allows is run. */
 #include "cmd/cli/shell_words.h"
+#include "cmd/cli/verb.h"
 #include "cmd/lab/class_int.h"
 #include "cmd/lab/lesson_int.h"
 
@@ -309,7 +310,7 @@ static void apache_normalize(struct words *w, const struct command *tool)
 	for (unsigned i = 2; i < w->count; i++) {
 		const char *word = w->items[i];
 
-		if (command_find_sub(tool, word)) {
+		if (command_has_subs(tool) && verb_find(tool, word)) {
 			memmove(&w->items[3], &w->items[2], (i - 2) * sizeof(*w->items));
 			w->items[2] = word;
 			return;
@@ -346,12 +347,12 @@ static int invocation_find(struct invocation *in, struct words *w, struct err *e
 	in->run.command = command;
 
 	const char *word = w->count > 2 ? w->items[2] : "";
-	const struct verb *verb = in->run.is_apache ? NULL : verb_find(command, word);
+	const struct command *verb = verb_find(command, word);
 
-	if (command->subs || (verb && verb->command)) {
-		in->run.command = command->subs ? command_find_sub(command, word) : verb->command;
-		if (!in->run.command)
-			return command_unknown(in->run.name, word, command->subs, err);
+	if (command_has_subs(command) || (verb && verb->run && !in->run.is_apache)) {
+		if (!verb)
+			return command_unknown(in->run.name, word, command->verbs, err);
+		in->run.command = verb;
 		in->name = arena_printf(w->a, "%s %s", in->top, in->run.command->name);
 		in->run.name = arena_printf(w->a, "%s %s", in->run.name, in->run.command->name);
 		in->first_arg = 3;

@@ -1,6 +1,7 @@
-/* What a lesson may run. A lesson is untrusted, so commands, options and client configs are
+/* What a lesson may run. A lesson is untrusted, so commands, verbs, options and client configs are
  * allow-listed: none of them names another cluster or a file outside the lab. */
 #include "cmd/cli/dashes.h"
+#include "cmd/cli/verb.h"
 #include "cmd/lab/lesson_int.h"
 
 #include <string.h>
@@ -17,11 +18,10 @@ static const struct rule {
 	const char *query_options;
 } rules[] = {
 	{"topics",
-	 "create delete alter partitions replication-factor replica-assignment config "
-	 "if-not-exists wait dry-run",
-	 "list describe topic topic-id if-exists exclude-internal sizes topics-with-overrides "
+	 "partitions replication-factor replica-assignment config if-not-exists wait dry-run",
+	 "topic topic-id if-exists exclude-internal sizes topics-with-overrides "
 	 "under-replicated-partitions unavailable-partitions at-min-isr-partitions "
-	 "under-min-isr-partitions activity idle analyze since offset until top-keys"},
+	 "under-min-isr-partitions activity idle since offset until top-keys"},
 	{"topics purge", "topic before dry-run", NULL},
 	{"producer",
 	 "topic key key-delimiter header partition timestamp tombstone null-marker input "
@@ -36,19 +36,18 @@ static const struct rule {
 	 "verbose"},
 	{"share-consumer", RECORD_OPTIONS "topic group max-messages timeout-ms reject release",
 	 NULL},
-	{"users", "list create alter delete user password mechanism iterations", NULL},
+	{"users", "user password mechanism iterations", NULL},
 	{"acls",
-	 "list add remove force topic group transactional-id resource-pattern-type operation "
+	 "force topic group transactional-id resource-pattern-type operation "
 	 "allow-principal deny-principal principal producer consumer",
 	 NULL},
 	{"groups",
-	 "delete reset-offsets all-topics to-earliest to-latest to-offset shift-by to-datetime "
-	 "by-duration to to-current dry-run execute export delete-offsets watch",
-	 RECORD_OPTIONS
-	 "list describe group all-groups type topic members offsets state verbose lag-only age "
-	 "topology peek max-messages isolation-level"},
-	{"configs", "alter entity-default broker broker-defaults add-config delete-config dry-run",
-	 "describe entity-type entity-name topic group all non-default"},
+	 "all-topics to-earliest to-latest to-offset shift-by to-datetime "
+	 "by-duration to to-current dry-run execute export watch",
+	 RECORD_OPTIONS "group all-groups type topic members offsets state verbose lag-only age "
+			"topology max-messages isolation-level"},
+	{"configs", "entity-default broker broker-defaults add-config delete-config dry-run",
+	 "entity-type entity-name topic group all non-default"},
 	{"offsets", "", "topic partitions time topic-partitions exclude-internal-topics count"},
 	{"delete-records", "topic before dry-run", NULL},
 	{"elect", "election-type topic partition all-topic-partitions", NULL},
@@ -91,6 +90,17 @@ static const struct rule {
 	{"lab slow", "", NULL},
 	{"lab inject", "error delay lose-response count", NULL},
 	{"lab log", "lines follow", NULL},
+};
+
+/* By the names of their rows, whether a word or a flag selects them. A subcommand has a rule. */
+static const struct {
+	const char *command, *verbs;
+} allowed_verbs[] = {
+	{"topics", "list describe create delete alter analyze count"},
+	{"users", "list create alter delete"},
+	{"acls", "list add remove"},
+	{"groups", "list describe peek delete reset delete-offsets"},
+	{"configs", "describe alter unset"},
 };
 
 static const struct {
@@ -266,6 +276,14 @@ static const struct rule *policy_find_rule(const char *command)
 	return NULL;
 }
 
+static bool policy_allows_verb(const char *command, const char *verb)
+{
+	for (unsigned i = 0; i < ARRAY_LEN(allowed_verbs); i++)
+		if (strcmp(allowed_verbs[i].command, command) == 0)
+			return word_in(allowed_verbs[i].verbs, verb, strlen(verb));
+	return false;
+}
+
 static bool policy_is_query_option(const struct rule *rule, const char *name)
 {
 	return word_in(rule->query_options, name, strlen(name)) ||
@@ -287,12 +305,17 @@ int lesson_policy_check(struct run *run, const char *command, int argc, const ch
 	rc = opt_parse(run, argc, (char **)argv, args, err);
 	if (rc < 0)
 		return err_add(err, rc, "%s", run->name);
+	for (const struct command *const *v = run->command->verbs; v && *v; v++)
+		if (verb_is_selected(run, *v) && !policy_allows_verb(command, (*v)->name))
+			return err_set(err, E_USAGE,
+				       "%s %s is not allowed in lessons: use another terminal",
+				       run->name, (*v)->name);
 	rc = policy_check_operands(run, command, err);
 	for (unsigned i = 0; run->command->opts[i].name && rc == 0; i++) {
 		const struct opt *opt = &run->command->opts[i];
 		size_t len = strlen(opt->name);
 
-		if (run->given[i] == 0)
+		if (run->given[i] == 0 || opt->type == OPT_VERB)
 			continue;
 		if (!word_in(rule->options, opt->name, len) &&
 		    !policy_is_query_option(rule, opt->name) &&
@@ -312,8 +335,12 @@ bool lesson_policy_is_query(const struct run *run, const char *command)
 
 	if (!rule->query_options)
 		return false;
-	for (unsigned i = 0; run->command->opts[i].name; i++)
-		if (run->given[i] > 0 && !policy_is_query_option(rule, run->command->opts[i].name))
+	for (const struct command *const *v = run->command->verbs; v && *v; v++)
+		if (verb_is_selected(run, *v) && !(*v)->is_read_only)
+			return false;
+	for (const struct opt *o = run->command->opts; o->name; o++)
+		if (o->type != OPT_VERB && opt_given(run, o->name) &&
+		    !policy_is_query_option(rule, o->name))
 			return false;
 	return true;
 }

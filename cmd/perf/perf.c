@@ -15,8 +15,8 @@ struct perf_args {
 
 static const struct opt perf_opts[] = {OPT_END};
 
-static const struct command *const perf_subs[] = {&cmd_perf_produce, &cmd_perf_consume,
-						  &cmd_perf_share, &cmd_perf_latency, NULL};
+static const struct command *const perf_verbs[] = {&cmd_perf_produce, &cmd_perf_consume,
+						   &cmd_perf_share, &cmd_perf_latency, NULL};
 
 static const struct example perf_examples[] = {
 	{"kavka perf produce -t test --num-records 1000000 --record-size 100",
@@ -31,7 +31,7 @@ const struct command cmd_perf = {
 	.summary = "measure producer and consumer throughput and latency",
 	.opts = perf_opts,
 	.args_size = sizeof(struct perf_args),
-	.subs = perf_subs,
+	.verbs = perf_verbs,
 	.section = SECTION_DIAGNOSTICS,
 	.examples = perf_examples,
 };

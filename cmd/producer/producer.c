@@ -177,11 +177,6 @@ static const struct opt producer_opts[] = {
 	OPT_END,
 };
 
-static const struct verb producer_verbs[] = {
-	{.object = "topic"},
-	{0},
-};
-
 static const struct example producer_examples[] = {
 	{"kavka producer orders", "produce each line that you type"},
 	{"kavka producer orders -K : < orders.txt", "produce key:value lines from a file"},
@@ -244,7 +239,7 @@ const struct command cmd_producer = {
 	.java_class = "ConsoleProducer",
 	.aliases = producer_aliases,
 	.also = "produce",
-	.verbs = producer_verbs,
+	.object = "topic",
 	.dialect = JOPT,
 	.summary = "produce records from standard input or files",
 	.intro = producer_intro,

@@ -86,41 +86,28 @@ static const struct opt import_opts[] = {
 	OPT_END,
 };
 
-static const struct command profile_import_command = {
-	.name = "import",
-	.words = "tool [file]",
-	.complete_words = COMPLETE_FILE,
-	.summary = "import from kcat, librdkafka, java, rpk, kaf or kafkactl",
-	.opts = import_opts,
-	.args_size = sizeof(struct profile_args),
-	.run = profile_import,
-};
+#define SUB(label, rows, function, ...) \
+	VERB(label, .opts = (rows), .run = (function), .args_size = sizeof(struct profile_args), \
+	     .complete_words = COMPLETE_PROFILE, __VA_ARGS__)
 
-#define PROFILE_SUB(id, text, usage, rows, others) \
-	static const struct command profile_##id##_command = { \
-		.name = #id, \
-		.also = others, \
-		.summary = text, \
-		.words = usage, \
-		.complete_words = COMPLETE_PROFILE, \
-		.opts = rows, \
-		.args_size = sizeof(struct profile_args), \
-		.run = profile_##id, \
-	}
-
-PROFILE_SUB(list, "list all profiles", NULL, output_opts, "ls");
-PROFILE_SUB(show, "show the configs of a profile", "[name]", show_opts, "print describe cat");
-PROFILE_SUB(add, "create a profile", "name [key=value ...]", add_opts, "create new");
-PROFILE_SUB(set, "set configs of a profile; key= removes the key", "name key=value ...", set_opts,
-	    NULL);
-PROFILE_SUB(use, "set the current profile", "name", quiet_opts, "select switch");
-PROFILE_SUB(current, "print the name of the current profile", NULL, quiet_opts, NULL);
-PROFILE_SUB(remove, "remove profiles", "name ...", quiet_opts, "delete rm");
-
-static const struct command *const profile_subs[] = {
-	&profile_list_command,   &profile_show_command,   &profile_add_command,
-	&profile_set_command,    &profile_use_command,    &profile_current_command,
-	&profile_remove_command, &profile_import_command, NULL,
+static const struct command *const profile_verbs[] = {
+	SUB("list", output_opts, profile_list, .also = "ls", .summary = "list all profiles"),
+	SUB("show", show_opts, profile_show, .also = "print describe cat", .words = "[name]",
+	    .summary = "show the configs of a profile"),
+	SUB("add", add_opts, profile_add, .also = "create new", .words = "name [key=value ...]",
+	    .summary = "create a profile"),
+	SUB("set", set_opts, profile_set, .words = "name key=value ...",
+	    .summary = "set configs of a profile; key= removes the key"),
+	SUB("use", quiet_opts, profile_use, .also = "select switch", .words = "name",
+	    .summary = "set the current profile"),
+	SUB("current", quiet_opts, profile_current,
+	    .summary = "print the name of the current profile"),
+	SUB("remove", quiet_opts, profile_remove, .also = "delete rm", .words = "name ...",
+	    .summary = "remove profiles"),
+	VERB("import", .words = "tool [file]", .complete_words = COMPLETE_FILE,
+	     .summary = "import from kcat, librdkafka, java, rpk, kaf or kafkactl",
+	     .opts = import_opts, .args_size = sizeof(struct profile_args), .run = profile_import),
+	NULL,
 };
 
 static const struct opt profile_opts[] = {OPT_END};
@@ -143,7 +130,7 @@ const struct command cmd_profile = {
 	.summary = "manage named connection profiles for clusters",
 	.opts = profile_opts,
 	.args_size = sizeof(struct profile_args),
-	.subs = profile_subs,
+	.verbs = profile_verbs,
 	.section = SECTION_GENERAL,
 	.examples = profile_examples,
 	.first_steps = profile_first_steps,
@@ -285,7 +272,7 @@ static int profile_fill(struct run *run, const struct profile_args *args, struct
 	if (args->bootstrap_server)
 		props_set(&props, "bootstrap.servers", args->bootstrap_server);
 	/* A client would prefer a new profile's default server to the controllers. */
-	if (run->command == &profile_add_command && props_get(&props, "bootstrap.controllers") &&
+	if (run->command->run == profile_add && props_get(&props, "bootstrap.controllers") &&
 	    !props_get(&props, "bootstrap.servers"))
 		props_set(&props, "bootstrap.servers", "");
 	if (identify_is_outdated(&props))

@@ -43,38 +43,17 @@ static const struct opt remove_opts[] = {
 	OPT_END,
 };
 
-static const struct command quorum_describe_command = {
-	.name = "describe",
-	.dialect = ARGPARSE,
-	.summary = "describe the leader, voters and replication progress",
-	.opts = describe_opts,
-	.args_size = sizeof(struct quorum_args),
-	.run = quorum_describe_run,
-	.refuse = argparse_refuse,
-};
-static const struct command quorum_add_command = {
-	.name = "add-controller",
-	.dialect = ARGPARSE,
-	.summary = "add the controller of --command-config to the voters",
-	.opts = add_opts,
-	.args_size = sizeof(struct quorum_args),
-	.run = quorum_add_run,
-	.refuse = argparse_refuse,
-};
-static const struct command quorum_remove_command = {
-	.name = "remove-controller",
-	.dialect = ARGPARSE,
-	.summary = "remove a controller from the voters",
-	.opts = remove_opts,
-	.args_size = sizeof(struct quorum_args),
-	.run = quorum_remove_run,
-	.refuse = argparse_refuse,
-};
+#define SUB(label, rows, function, ...) \
+	VERB(label, .opts = (rows), .run = (function), .dialect = ARGPARSE, \
+	     .args_size = sizeof(struct quorum_args), .refuse = argparse_refuse, __VA_ARGS__)
 
-static const struct command *const quorum_subs[] = {
-	&quorum_describe_command,
-	&quorum_add_command,
-	&quorum_remove_command,
+static const struct command *const quorum_verbs[] = {
+	SUB("describe", describe_opts, quorum_describe_run,
+	    .summary = "describe the leader, voters and replication progress"),
+	SUB("add-controller", add_opts, quorum_add_run,
+	    .summary = "add the controller of --command-config to the voters"),
+	SUB("remove-controller", remove_opts, quorum_remove_run,
+	    .summary = "remove a controller from the voters"),
 	NULL,
 };
 
@@ -92,7 +71,7 @@ const struct command cmd_quorum = {
 	.summary = "describe the metadata quorum, and add or remove controllers",
 	.opts = quorum_opts,
 	.args_size = sizeof(struct quorum_args),
-	.subs = quorum_subs,
+	.verbs = quorum_verbs,
 	.refuse = argparse_refuse,
 	.section = SECTION_CLUSTER,
 	.examples = quorum_examples,

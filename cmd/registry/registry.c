@@ -64,32 +64,32 @@ static const struct opt delete_opts[] = {
 	OPT_END,
 };
 
-#define REGISTRY_SUB(id, label, text, usage, rows, others)                                        \
-	static const struct command registry_##id##_command = {                                   \
-		.name = label, .also = others, .summary = text, .words = usage, .opts = rows,     \
-		.args_size = sizeof(struct registry_command_args), .run = registry_##id,          \
-	}
+#define SUB(label, rows, function, ...) \
+	VERB(label, .opts = (rows), .run = (function), \
+	     .args_size = sizeof(struct registry_command_args), __VA_ARGS__)
 
-REGISTRY_SUB(list, "list", "list all subjects", NULL, list_opts, "ls subjects");
-REGISTRY_SUB(versions, "versions", "list the versions of subjects", "subject ...", versions_opts,
-	     NULL);
-REGISTRY_SUB(show, "show", "print a schema by id, or by subject and (latest) version",
-	     "id | subject [version]", show_opts, "get cat describe");
-REGISTRY_SUB(sample, "sample", "print a sample value of a schema, as the producer reads it",
-	     "id | subject [version]", sample_opts, "example");
-REGISTRY_SUB(register, "register", "register a schema and print its id", "subject file",
-	     register_opts, "create add");
-REGISTRY_SUB(check, "check", "check a schema's compatibility with a subject", "subject file",
-	     register_opts, "test");
-REGISTRY_SUB(compatibility, "compatibility", "show or set the compatibility level of a subject",
-	     "[subject] [level]", compatibility_opts, "config");
-REGISTRY_SUB(delete, "delete", "delete a subject, or one version of it", "subject [version]",
-	     delete_opts, "rm remove");
-
-static const struct command *const registry_subs[] = {
-	&registry_list_command, &registry_versions_command, &registry_show_command,
-	&registry_register_command, &registry_check_command, &registry_compatibility_command,
-	&registry_delete_command, &registry_sample_command, &registry_serve_command, NULL,
+static const struct command *const registry_verbs[] = {
+	SUB("list", list_opts, registry_list, .also = "ls subjects",
+	    .summary = "list all subjects"),
+	SUB("versions", versions_opts, registry_versions, .words = "subject ...",
+	    .summary = "list the versions of subjects"),
+	SUB("show", show_opts, registry_show, .also = "get cat describe",
+	    .words = "id | subject [version]",
+	    .summary = "print a schema by id, or by subject and (latest) version"),
+	SUB("register", register_opts, registry_register, .also = "create add",
+	    .words = "subject file", .summary = "register a schema and print its id"),
+	SUB("check", register_opts, registry_check, .also = "test", .words = "subject file",
+	    .summary = "check a schema's compatibility with a subject"),
+	SUB("compatibility", compatibility_opts, registry_compatibility, .also = "config",
+	    .words = "[subject] [level]",
+	    .summary = "show or set the compatibility level of a subject"),
+	SUB("delete", delete_opts, registry_delete, .also = "rm remove",
+	    .words = "subject [version]", .summary = "delete a subject, or one version of it"),
+	SUB("sample", sample_opts, registry_sample, .also = "example",
+	    .words = "id | subject [version]",
+	    .summary = "print a sample value of a schema, as the producer reads it"),
+	&registry_serve_command,
+	NULL,
 };
 
 static const struct opt registry_opts[] = {OPT_END};
@@ -105,7 +105,7 @@ static const struct example registry_examples[] = {
 const struct command cmd_registry = {
 	.name = "registry", .summary = "manage schemas, or run a schema registry",
 	.opts = registry_opts, .args_size = sizeof(struct registry_command_args),
-	.subs = registry_subs,
+	.verbs = registry_verbs,
 	.section = SECTION_CLUSTER,
 	.examples = registry_examples,
 };

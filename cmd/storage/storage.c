@@ -74,34 +74,24 @@ static const struct opt depends_opts[] = {
 };
 static const struct opt no_opts[] = {OPT_END};
 
-static const struct command storage_info_command = {
-	.name = "info", .dialect = ARGPARSE,
-	.summary = "show the log directories and their metadata",
-	.opts = info_opts, .args_size = sizeof(struct storage_args), .run = storage_info_run,
-};
-static const struct command storage_format_command = {
-	.name = "format", .dialect = ARGPARSE, .summary = "format the log directories of a node",
-	.opts = format_opts, .args_size = sizeof(struct storage_args), .run = storage_format_run,
-};
-static const struct command storage_random_command = {
-	.name = "random-uuid", .dialect = ARGPARSE, .summary = "print a random UUID",
-	.opts = no_opts, .args_size = 1, .run = storage_random_run,
-};
-static const struct command storage_mapping_command = {
-	.name = "version-mapping", .dialect = ARGPARSE,
-	.summary = "show the feature levels of a release version",
-	.opts = mapping_opts, .args_size = sizeof(struct storage_args), .run = storage_mapping_run,
-};
-static const struct command storage_depends_command = {
-	.name = "feature-dependencies", .dialect = ARGPARSE,
-	.summary = "show the dependencies of feature levels",
-	.opts = depends_opts, .args_size = sizeof(struct storage_args), .run = storage_depends_run,
-};
+#define SUB(label, rows, function, ...) \
+	VERB(label, .opts = (rows), .run = (function), .dialect = ARGPARSE, \
+	     .args_size = sizeof(struct storage_args), __VA_ARGS__)
 
-static const struct command *const storage_subs[] = {
-	&storage_info_command, &storage_format_command, &storage_mapping_command,
-	&storage_depends_command, &storage_random_command, &storage_export_command,
-	&storage_recover_command, NULL,
+static const struct command *const storage_verbs[] = {
+	SUB("info", info_opts, storage_info_run,
+	    .summary = "show the log directories and their metadata"),
+	SUB("format", format_opts, storage_format_run,
+	    .summary = "format the log directories of a node"),
+	SUB("version-mapping", mapping_opts, storage_mapping_run,
+	    .summary = "show the feature levels of a release version"),
+	SUB("feature-dependencies", depends_opts, storage_depends_run,
+	    .summary = "show the dependencies of feature levels"),
+	VERB("random-uuid", .dialect = ARGPARSE, .summary = "print a random UUID", .opts = no_opts,
+	     .args_size = 1, .run = storage_random_run),
+	&storage_export_command,
+	&storage_recover_command,
+	NULL,
 };
 
 static const struct example storage_examples[] = {
@@ -116,7 +106,7 @@ const struct command cmd_storage = {
 	.name = "storage", .alias = "kafka-storage", .dialect = ARGPARSE,
 	.java_class = "StorageTool",
 	.summary = "format and inspect the log directories of a node",
-	.opts = no_opts, .args_size = 1, .subs = storage_subs,
+	.opts = no_opts, .args_size = 1, .verbs = storage_verbs,
 	.section = SECTION_SERVERS,
 	.examples = storage_examples,
 };

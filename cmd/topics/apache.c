@@ -48,9 +48,9 @@ int topics_apache_failure(const struct topics *t, const struct err *err)
 		message = arena_printf(t->arena, "Topic '%s' does not exist as expected",
 				       t->unmatched);
 	else if (err->code == E_UNREACHABLE || err->code == E_TIMEOUT)
-		message = arena_printf(t->arena,
-				       "Timed out waiting for a node assignment. Call: %s (%s)",
-				       t->args->create ? "createTopics" : "listTopics", message);
+		message = arena_printf(
+			t->arena, "Timed out waiting for a node assignment. Call: %s (%s)",
+			verb_is(t->run, "create") ? "createTopics" : "listTopics", message);
 	return apache_print_failure(err, message);
 }
 

@@ -12,6 +12,7 @@
 #include <string.h>
 
 static int topics_run(struct run *run, void *args);
+static verb_fn topics_alter_all;
 
 #define AT(field) offsetof(struct topics_args, field)
 
@@ -20,27 +21,27 @@ static const struct opt topics_opts[] = {
 	OPTS_ADMIN,
 	OPTS_ZOOKEEPER,
 	OPTS_OUTPUT,
-	{"list", OPT_FLAG, AT(list), .help = "List all topics."},
-	{"create", OPT_FLAG, AT(create), .help = "Create a topic."},
-	{"delete", OPT_FLAG, AT(delete), .help = "Delete topics."},
-	{"alter", OPT_FLAG, AT(alter), .help = "Add partitions to topics, or set their configs."},
-	{"describe", OPT_FLAG, AT(describe), .help = "Describe topics and their partitions."},
-	{"analyze", OPT_FLAG, AT(analyze), .flags = OPT_OWN,
+	{"list", OPT_VERB, .help = "List all topics."},
+	{"create", OPT_VERB, .help = "Create a topic."},
+	{"delete", OPT_VERB, .help = "Delete topics."},
+	{"alter", OPT_VERB, .help = "Add partitions to topics, or set their configs."},
+	{"describe", OPT_VERB, .help = "Describe topics and their partitions."},
+	{"analyze", OPT_VERB, .flags = OPT_OWN,
 	 .summary = "Show skew, frequent keys and sizes",
 	 .help = "Read a topic and show the skew between its partitions, its most frequent keys, "
 		 "sizes and compression."},
-	{"offset", OPT_STRING, AT(offset), .arg = "position", .brief = 'o', .flags = OPT_OWN,
-	 .needs = "analyze", .complete = COMPLETE_WORDS, .words = "beginning",
+	{"offset", OPT_STRING, AT(offset), .arg = "position", .brief = 'o',
+	 .flags = OPT_OWN | OPT_NEEDS_VERB, .complete = COMPLETE_WORDS, .words = "beginning",
 	 .summary = "Start at N, -N from the end, or @TIME",
 	 .help = "Start at this position: an offset, beginning (the default), -N from the end, "
 		 "+N from the beginning, or @TIME such as @-1h."},
-	{"since", OPT_STRING, AT(since), .arg = "time", .flags = OPT_OWN, .needs = "analyze",
+	{"since", OPT_STRING, AT(since), .arg = "time", .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .help = "Start at this time, such as 1h or 2026-08-01; short for --offset @TIME."},
-	{"until", OPT_STRING, AT(until), .arg = "position", .flags = OPT_OWN, .needs = "analyze",
+	{"until", OPT_STRING, AT(until), .arg = "position", .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .complete = COMPLETE_WORDS, .words = "end", .summary = "Stop before this position",
 	 .help = "Stop before this position, given as for --offset; defaults to end."},
 	{"top-keys", OPT_INT, AT(top_keys), .arg = "count", .min = 1, .max = ANALYSIS_KEYS_MAX,
-	 .value = "10", .flags = OPT_OWN, .needs = "analyze",
+	 .value = "10", .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .help = "How many of the most frequent keys to show."},
 	OPTS_KEY_DECODING,
 	OPTS_REGISTRY,
@@ -87,86 +88,92 @@ static const struct opt topics_opts[] = {
 	{"partition-size-limit-per-response", OPT_INT, AT(partition_limit),
 	 .arg = "maximum number of partitions per response", .min = 1, .max = INT32_MAX,
 	 .value = "2000", .help = "The maximum number of partitions per describe response."},
-	{"sizes", OPT_FLAG, AT(sizes), .flags = OPT_OWN, .needs = "list describe",
+	{"sizes", OPT_FLAG, AT(sizes), .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .summary = "Show the disk usage",
 	 .help = "Show the disk usage of the replicas across all brokers, and of tiered topics the "
 		 "remote size and the upload backlog, which count one copy."},
-	{"activity", OPT_FLAG, AT(activity), .flags = OPT_OWN, .needs = "list",
+	{"activity", OPT_FLAG, AT(activity), .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .summary = "Show the last write, size and groups",
 	 .help = "Show each topic's last write, its size and the groups that read it."},
-	{"idle", OPT_STRING, AT(idle), .arg = "duration", .flags = OPT_OWN, .needs = "list",
+	{"idle", OPT_STRING, AT(idle), .arg = "duration", .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .complete = COMPLETE_WORDS, .words = "1d 7d 30d 90d",
 	 .summary = "Only topics idle for this long",
 	 .help = "Only the topics that are known to have had no write for this long, such as 30d. "
 		 "On a terminal, implies --activity."},
-	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN, .needs = "create alter delete",
+	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .help = "Only validate or show what would be done."},
 	{"yes", OPT_FLAG, AT(yes), .flags = OPT_OWN,
 	 .summary = "Do not ask for confirmation",
 	 .help = "Do not ask before deleting the topics that a pattern matches, or if the profile "
 		 "has protect=confirm."},
-	{"wait", OPT_FLAG, AT(wait), .flags = OPT_OWN, .needs = "create alter delete",
+	{"wait", OPT_FLAG, AT(wait), .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .summary = "Wait for leaders, or for the deletion",
 	 .help = "Wait until every reachable broker shows the change, with leaders for all "
 		 "partitions."},
 	OPT_END,
 };
 
-static const struct verb topics_verbs[] = {
-	{"list ls get", "list", "topic", .operands = "[topic ...]",
-	 .summary = "list topics",
-	 .options = "sizes activity idle exclude-internal",
-	 .examples = EXAMPLES(
-		 {"kavka topics list", "list all topic names"},
-		 {"kavka topics list 'web.*' --sizes", "some topics and their disk usage"})},
-	{"describe show info", "describe", "topic", .operands = "[topic ...]",
-	 .summary = "show partitions, leaders, replicas and config overrides",
-	 .options = "under-replicated-partitions unavailable-partitions "
-		    "under-min-isr-partitions at-min-isr-partitions topics-with-overrides "
-		    "sizes exclude-internal topic-id if-exists "
-		    "partition-size-limit-per-response",
-	 .most_used = "under-replicated-partitions unavailable-partitions topics-with-overrides"
-		      " sizes exclude-internal json",
-	 .examples = EXAMPLES(
-		 {"kavka topics describe orders", "describe one topic"})},
-	{"create add new", "create", "topic", .operands = "topic ...",
-	 .summary = "create topics",
-	 .options = "partitions replication-factor config if-not-exists replica-assignment "
-		    "wait dry-run",
-	 .most_used = "partitions replication-factor config if-not-exists wait dry-run json",
-	 .examples = EXAMPLES(
-		 {"kavka topics create orders -p 3", "with 3 partitions"},
-		 {"kavka topics create prices --config cleanup.policy=compact",
-		  "a compacted topic"})},
-	{"delete remove rm", "delete", "topic", .operands = "topic ...",
-	 .summary = "delete topics",
-	 .options = "if-exists wait dry-run",
-	 .examples = EXAMPLES(
-		 {"kavka topics delete orders --dry-run", "show what would be deleted"},
-		 {"kavka topics delete orders", "delete the topic and its records"})},
-	{"alter", "alter", "topic", .operands = "topic ...",
-	 .summary = "add partitions or set configs",
-	 .options = "partitions config replica-assignment if-exists wait dry-run",
-	 .most_used = "partitions config if-exists wait dry-run json",
-	 .examples = EXAMPLES(
-		 {"kavka topics alter orders -p 6 --dry-run", "validate 6 partitions"},
-		 {"kavka topics alter orders --config retention.ms=7d",
-		  "keep records for a week"})},
-	{"analyze", "analyze", "topic", .operands = "topic",
-	 .summary = "show skew, frequent keys and record sizes",
-	 .options = "since offset until top-keys "
-		    KEY_DECODING_OPT_NAMES,
-	 .most_used = "since offset until top-keys key-schema json",
-	 .examples = EXAMPLES(
-		 {"kavka topics analyze orders --since 1h", "analyze the last hour"})},
-	{"count", "analyze", "topic", .operands = "topic",
-	 .summary = "count the committed records, by reading them",
-	 .options = "since offset until",
-	 .examples = EXAMPLES(
-		 {"kavka topics count orders", "count all records"},
-		 {"kavka topics count orders --since 1h", "those of the last hour"})},
-	{"purge", .object = "topic", .command = &cmd_topics_purge},
-	{0},
+#define PAGE_SIZE_OPT "partition-size-limit-per-response"
+
+static const struct command *const topics_verbs[] = {
+	VERB("list", .also = "ls get", .flag = "list", .act = topics_list, .is_read_only = true,
+	     .object = "topic", .words = "[topic ...]", .summary = "list topics",
+	     .options = "sizes activity idle exclude-internal",
+	     .ignores = "topic-id " PAGE_SIZE_OPT,
+	     .examples = EXAMPLES(
+		     {"kavka topics list", "list all topic names"},
+		     {"kavka topics list 'web.*' --sizes", "some topics and their disk usage"})),
+	VERB("describe", .also = "show info", .flag = "describe", .act = topics_describe,
+	     .is_read_only = true, .object = "topic", .words = "[topic ...]",
+	     .summary = "show partitions, leaders, replicas and config overrides",
+	     .options =
+		     "under-replicated-partitions unavailable-partitions under-min-isr-partitions "
+		     "at-min-isr-partitions topics-with-overrides sizes exclude-internal topic-id "
+		     "if-exists " PAGE_SIZE_OPT,
+	     .most_used = "under-replicated-partitions unavailable-partitions "
+			  "topics-with-overrides sizes exclude-internal json",
+	     .examples = EXAMPLES({"kavka topics describe orders", "describe one topic"})),
+	VERB("create", .also = "add new", .flag = "create", .act = topics_create, .object = "topic",
+	     .words = "topic ...", .summary = "create topics",
+	     .options = "partitions replication-factor config if-not-exists replica-assignment "
+			"wait dry-run",
+	     .ignores = "topic-id " PAGE_SIZE_OPT,
+	     .most_used = "partitions replication-factor config if-not-exists wait dry-run json",
+	     .examples = EXAMPLES({"kavka topics create orders -p 3", "with 3 partitions"},
+				  {"kavka topics create prices --config cleanup.policy=compact",
+				   "a compacted topic"})),
+	VERB("delete", .also = "remove rm", .flag = "delete", .act = topics_delete,
+	     .object = "topic", .words = "topic ...", .summary = "delete topics",
+	     .options = "if-exists wait dry-run", .ignores = "topic-id " PAGE_SIZE_OPT,
+	     .examples = EXAMPLES(
+		     {"kavka topics delete orders --dry-run", "show what would be deleted"},
+		     {"kavka topics delete orders", "delete the topic and its records"})),
+	VERB("alter", .flag = "alter", .act = topics_alter_all, .object = "topic",
+	     .words = "topic ...", .summary = "add partitions or set configs",
+	     .options = "partitions config replica-assignment if-exists wait dry-run",
+	     .ignores = "topic-id " PAGE_SIZE_OPT,
+	     .most_used = "partitions config if-exists wait dry-run json",
+	     .examples =
+		     EXAMPLES({"kavka topics alter orders -p 6 --dry-run", "validate 6 partitions"},
+			      {"kavka topics alter orders --config retention.ms=7d",
+			       "keep records for a week"})),
+	VERB("analyze", .flag = "analyze", .act = topics_analyze, .is_read_only = true,
+	     .object = "topic", .words = "topic",
+	     .summary = "show skew, frequent keys and record sizes",
+	     .options = "since offset until top-keys " KEY_DECODING_OPT_NAMES,
+	     .ignores = PAGE_SIZE_OPT, .most_used = "since offset until top-keys key-schema json",
+	     .examples =
+		     EXAMPLES({"kavka topics analyze orders --since 1h", "analyze the last hour"})),
+	VERB("count", .flag = "analyze", .act = topics_analyze, .is_read_only = true,
+	     .object = "topic", .words = "topic",
+	     .summary = "count the committed records, by reading them",
+	     .options = "since offset until",
+	     .ignores = PAGE_SIZE_OPT " top-keys " KEY_DECODING_OPT_NAMES,
+	     .examples =
+		     EXAMPLES({"kavka topics count orders", "count all records"},
+			      {"kavka topics count orders --since 1h", "those of the last hour"})),
+	&cmd_topics_purge,
+	NULL,
 };
 
 static const struct example topics_examples[] = {
@@ -220,47 +227,28 @@ const struct command cmd_topics = {
 	.first_steps = topics_first_steps,
 };
 
-#define ACTIONS "list describe create alter delete analyze"
-
-/* Which actions an option may stand with. */
-static const struct {
-	const char *name, *conflicts;
-} topics_rules[] = {
-	{"config", "list delete describe"},
-	{"partitions", "list delete describe"},
-	{"replication-factor", "list delete describe alter"},
-	{"replica-assignment", "list delete describe"},
-	{"under-replicated-partitions", "list delete create alter topics-with-overrides"},
-	{"under-min-isr-partitions", "list delete create alter topics-with-overrides"},
-	{"at-min-isr-partitions", "list delete create alter topics-with-overrides"},
-	{"unavailable-partitions", "list delete create alter topics-with-overrides"},
-	{"topics-with-overrides", "list delete create alter"},
-	{"if-exists", "list create"},
-	{"if-not-exists", "list delete describe alter"},
-	{"exclude-internal", "delete create alter"},
-	{"analyze", "config partitions replication-factor replica-assignment topic-id if-exists "
-		    "if-not-exists exclude-internal topics-with-overrides unavailable-partitions "
-		    "under-replicated-partitions under-min-isr-partitions at-min-isr-partitions"},
-};
-
 static bool topics_alters_configs(const struct topics_args *args)
 {
-	return args->alter && (args->configs.count > 0 ||
-			       (args->cluster.zookeeper && args->deleted_configs.count > 0));
+	return args->configs.count > 0 ||
+	       (args->cluster.zookeeper && args->deleted_configs.count > 0);
 }
 
 static int topics_check(const struct run *run, const struct topics_args *args, struct err *err)
 {
-	int rc = 0;
+	static const char *const filters[] = {"under-replicated-partitions",
+					      "under-min-isr-partitions", "at-min-isr-partitions",
+					      "unavailable-partitions"};
+	bool is_scan = verb_is(run, "analyze count");
+	int rc = verb_require_one(run,
+				  run->is_apache
+					  ? "Command must include exactly one action: --list, "
+					    "--describe, --create, --alter or --delete"
+					  : "one of --list, --describe, --create, --alter, "
+					    "--delete, --analyze is required",
+				  err);
 
-	if (opt_given_count(run, ACTIONS) != 1)
-		return err_set(
-			err, E_USAGE,
-			run->is_apache
-				? "Command must include exactly one action: --list, --describe, "
-				  "--create, --alter or --delete"
-				: "one of --list, --describe, --create, --alter, --delete, "
-				  "--analyze is required");
+	if (rc < 0)
+		return rc;
 	if (args->deleted_configs.count > 0 && !args->cluster.zookeeper)
 		print_error(
 			"delete-config option is no longer supported and deprecated since version "
@@ -269,12 +257,14 @@ static int topics_check(const struct run *run, const struct topics_args *args, s
 		print_error("--disable-rack-aware has no effect: the controller places replicas\n");
 	if (!connect_has_server(run))
 		return err_set(err, E_USAGE, "--bootstrap-server must be specified");
-	if (args->describe && args->if_exists && args->topics.count == 0 && !args->topic_id)
+	if (verb_is(run, "describe") && args->if_exists && args->topics.count == 0 &&
+	    !args->topic_id)
 		return err_set(err, E_USAGE,
 			       "--topic or --topic-id is required to describe a topic");
-	if (args->create || args->alter || args->delete)
+	if (verb_is(run, "create alter delete"))
 		rc = opt_require(run, "topic", err);
-	if (rc == 0 && topics_alters_configs(args) && !args->cluster.zookeeper) {
+	if (rc == 0 && verb_is(run, "alter") && topics_alters_configs(args) &&
+	    !args->cluster.zookeeper) {
 		if (run->is_apache)
 			return err_set(err, E_USAGE,
 				       "Option combination \"[[bootstrap-server], [config]]\" "
@@ -282,14 +272,19 @@ static int topics_check(const struct run *run, const struct topics_args *args, s
 				       "configurations, the kafka-configs tool can be used.)");
 		rc = opt_conflict(run, "config", "delete-config", err);
 	}
-	if (rc == 0 && args->alter && !run->is_apache && !topics_alters_configs(args) &&
+	if (rc == 0 && verb_is(run, "alter") && !run->is_apache && !topics_alters_configs(args) &&
 	    !opt_given(run, "partitions"))
-		return err_set(err, E_USAGE, "--alter requires --partitions or --config");
-	if (rc == 0 && args->alter && !topics_alters_configs(args))
+		return err_set(err, E_USAGE, "%s%s requires --partitions or --config",
+			       VERB_TYPED(run));
+	if (rc == 0 && verb_is(run, "alter") && !topics_alters_configs(args))
 		rc = opt_require(run, "partitions", err);
-	for (unsigned i = 0; rc == 0 && i < ARRAY_LEN(topics_rules); i++)
-		rc = opt_conflict(run, topics_rules[i].name, topics_rules[i].conflicts, err);
-	if (rc == 0 && args->create)
+	if (rc == 0 && !is_scan && opt_given_count(run, KEY_DECODING_OPT_NAMES) > 0)
+		return err_set(err, E_USAGE, "key formats and registry options require --analyze");
+	if (rc == 0)
+		rc = verb_check(run, is_scan ? VERB_FIRST : OPTION_FIRST, err);
+	for (unsigned i = 0; rc == 0 && i < ARRAY_LEN(filters); i++)
+		rc = opt_conflict(run, filters[i], "topics-with-overrides", err);
+	if (rc == 0 && verb_is(run, "create"))
 		rc = opt_conflict(run, "replica-assignment", "partitions replication-factor", err);
 	return rc;
 }
@@ -312,9 +307,9 @@ void topics_done(struct topics *t, struct str name, const char *says)
 	t->done_count++;
 	if (t->format == OUTPUT_JSON)
 		outcome_json(name, NULL);
-	else if (says && !(t->run->is_apache && t->args->delete))
+	else if (says && !(t->run->is_apache && verb_is(t->run, "delete")))
 		output_say("%s\n", says);
-	else if (t->args->delete && t->args->cluster.zookeeper && !t->args->dry_run)
+	else if (verb_is(t->run, "delete") && t->args->cluster.zookeeper && !t->args->dry_run)
 		output_say("Topic %.*s is marked for deletion.\n", STR(name));
 }
 
@@ -334,7 +329,9 @@ int topics_denied(const struct topics *t, const char *operation, struct str name
 
 void topics_failed(struct topics *t, struct str name, const struct err *why)
 {
-	const char *operation = t->args->create ? "create" : t->args->alter ? "alter" : "delete";
+	const char *operation = verb_is(t->run, "create")  ? "create"
+				: verb_is(t->run, "alter") ? "alter"
+							   : "delete";
 	struct err reported = *why;
 
 	topics_denied(t, operation, name, &reported);
@@ -361,23 +358,17 @@ static int topics_failure(const struct topics *t, const struct err *err)
 	return t->run->is_apache ? topics_apache_failure(t, err) : help_failure(t->run, err);
 }
 
-static int topics_act(struct topics *t, struct err *err)
+static int topics_alter_all(void *ctx, struct err *err)
 {
-	const struct topics_args *args = t->args;
+	struct topics *t = ctx;
 
-	if (args->analyze)
-		return topics_analyze(t, err);
-	if (topics_alters_configs(args)) {
+	if (topics_alters_configs(t->args)) {
 		int rc = topics_alter_configs(t, err);
 
 		if (rc < 0 || t->failed_count > 0 || !opt_given(t->run, "partitions"))
 			return rc;
 	}
-	return args->list     ? topics_list(t, err)
-	       : args->create ? topics_create(t, err)
-	       : args->alter  ? topics_alter(t, err)
-	       : args->delete ? topics_delete(t, err)
-			      : topics_describe(t, err);
+	return topics_alter(t, err);
 }
 
 static int topics_exit_code(const struct topics *t)
@@ -399,23 +390,25 @@ static int topics_parse_idle(const char *text, int64_t *idle_ms, struct err *err
 	return 0;
 }
 
-static enum zookeeper_route topics_zookeeper_route(const struct topics_args *args)
+static enum zookeeper_route topics_zookeeper_route(const struct run *run,
+						   const struct topics_args *args)
 {
-	if (args->wait || args->analyze || args->sizes || args->activity || args->idle)
+	if (args->wait || verb_is(run, "analyze count") || args->sizes || args->activity ||
+	    args->idle)
 		return ZOOKEEPER_TO_BROKERS;
-	if (args->create || args->alter)
+	if (verb_is(run, "create alter"))
 		return ZOOKEEPER_TO_CONTROLLER_WITH_BROKERS;
 	return ZOOKEEPER_TO_CONTROLLER;
 }
 
 /* --analyze connects as a consumer, which sets up its connections for fetching in advance. */
-static int topics_connect(struct connection *out, const struct topics_args *args, struct err *err)
+static int topics_connect(struct connection *out, const struct topics *t, struct err *err)
 {
 	struct client_config *config;
 
-	if (!args->analyze)
-		return connect_admin(out, &args->cluster, err);
-	config = connect_config(&args->cluster, CLIENT_CONSUMER, err);
+	if (!verb_is(t->run, "analyze count"))
+		return connect_admin(out, &t->args->cluster, err);
+	config = connect_config(&t->args->cluster, CLIENT_CONSUMER, err);
 	return config ? connect_open(out, config, "topics-analyze", err) : err->code;
 }
 
@@ -433,17 +426,17 @@ static int topics_run(struct run *run, void *data)
 	/* The brokers need their internal topics, however quiet. */
 	if (args->idle)
 		args->exclude_internal = true;
-	if (topics_analyze_check(&t, &err) < 0)
+	if (verb_is(run, "analyze count") && topics_analyze_check(&t, &err) < 0)
 		return help_usage(run, &err);
-	if (args->list || args->describe)
+	if (verb_is(run, "list describe"))
 		output_for_reader(run, &args->output, &t.format);
 	if (run->is_apache) {
 		t.policy = topics_apache_policy;
 		if (topics_apache_check(args, &err) < 0)
 			return topics_apache_failure(&t, &err);
 	}
-	args->cluster.zookeeper_route = topics_zookeeper_route(args);
-	rc = topics_connect(&connection, args, &err);
+	args->cluster.zookeeper_route = topics_zookeeper_route(run, args);
+	rc = topics_connect(&connection, &t, &err);
 	if (rc < 0)
 		return args->cluster.zookeeper ? help_failure(run, &err) : topics_failure(&t, &err);
 	t.client = connection.client;
@@ -451,7 +444,7 @@ static int topics_run(struct run *run, void *data)
 	if (args->sizes || args->activity || args->idle)
 		client_refresh(t.client);
 	admin_batch_init(&t.batch, t.client, !t.policy.requires_complete_results);
-	rc = topics_act(&t, &err);
+	rc = run->verb->act(&t, &err);
 	if (t.unmatched && !t.policy.omits_advice)
 		topics_suggest(&t, &err);
 	admin_batch_fini(&t.batch);

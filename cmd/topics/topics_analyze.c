@@ -4,7 +4,6 @@
  * out, and the others go on. */
 #include "cmd/cli/progress.h"
 #include "cmd/cli/signals.h"
-#include "cmd/cli/verb.h"
 #include "cmd/cli/zoneless.h"
 #include "cmd/topics/analysis.h"
 #include "cmd/topics/topics_int.h"
@@ -61,12 +60,14 @@ static void scan_fail_all(struct scan *s, const struct err *why)
 
 /* ---- The range ---------------------------------------------------------------------------- */
 
-static int analyze_place(const char *option, const char *text, struct place *out, struct err *err)
+static int analyze_place(const struct run *run, const char *option, const char *text,
+			 struct place *out, struct err *err)
 {
 	if (place_parse(text, clock_wall_ms(), out, err) < 0)
 		return err_add(err, E_USAGE, "--%s", option);
 	if (out->kind == PLACE_STORED || out->kind == PLACE_STOP_TIME)
-		return err_set(err, E_USAGE, "--%s %s cannot be used with --analyze", option, text);
+		return err_set(err, E_USAGE, "--%s %s cannot be used with %s%s", option, text,
+			       VERB_TYPED(run));
 	return 0;
 }
 
@@ -74,13 +75,10 @@ int topics_analyze_check(struct topics *t, struct err *err)
 {
 	const struct topics_args *args = t->args;
 
-	if (!args->analyze && opt_given_count(t->run, KEY_DECODING_OPT_NAMES) > 0)
-		return err_set(err, E_USAGE, "key formats and registry options require --analyze");
-	if (!args->analyze)
-		return 0;
 	if (args->topics.count != 1)
-		return err_set(err, E_USAGE, "--analyze requires exactly one topic");
-	if (analyze_place("offset", args->offset ? args->offset : "beginning", &t->from, err) < 0)
+		return err_set(err, E_USAGE, "%s%s requires exactly one topic", VERB_TYPED(t->run));
+	if (analyze_place(t->run, "offset", args->offset ? args->offset : "beginning", &t->from,
+			  err) < 0)
 		return E_USAGE;
 	if (opt_conflict(t->run, "since", "offset", err) < 0)
 		return E_USAGE;
@@ -88,7 +86,7 @@ int topics_analyze_check(struct topics *t, struct err *err)
 		return err_add(err, E_USAGE, "--since");
 	zoneless_note(t->run, args->since ? args->since : args->offset);
 	zoneless_note(t->run, args->until);
-	return analyze_place("until", args->until ? args->until : "end", &t->until, err);
+	return analyze_place(t->run, "until", args->until ? args->until : "end", &t->until, err);
 }
 
 /* Fills in the partitions and their leaders. */
@@ -110,8 +108,8 @@ static int scan_find_topic(struct scan *s, struct err *err)
 		rc = topics_match(t, &matched, NULL, err);
 		return rc < 0 ? rc
 			      : err_set(err, E_NOT_FOUND,
-					"no topic is named '%.*s' (--analyze takes no pattern)",
-					STR(a->topic));
+					"no topic is named '%.*s' (%s%s takes no pattern)",
+					STR(a->topic), VERB_TYPED(t->run));
 	}
 	s->topic_id = topic->id;
 	s->open_count = a->partition_count = topic->partition_count;
@@ -418,8 +416,9 @@ static int scan_report(struct scan *s, struct err *err)
 	return 0;
 }
 
-int topics_analyze(struct topics *t, struct err *err)
+int topics_analyze(void *ctx, struct err *err)
 {
+	struct topics *t = ctx;
 	struct analysis *a = arena_zalloc(t->arena, sizeof(*a));
 	/* The loop closes its handle when the client ends. */
 	struct signals *signals = arena_zalloc(t->arena, sizeof(*signals));

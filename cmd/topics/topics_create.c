@@ -246,8 +246,9 @@ static void create_take(struct topics *t, const struct create_topics_request *re
 	}
 }
 
-int topics_create(struct topics *t, struct err *err)
+int topics_create(void *ctx, struct err *err)
 {
+	struct topics *t = ctx;
 	const struct topics_args *args = t->args;
 	struct create_topics_request *request =
 		client_create_topics_request(t->arena, args->topics.count, args->dry_run);

@@ -83,8 +83,9 @@ static int delete_take(struct topics *t, const struct delete_topics_response *re
 	return topics_settle(t, &deleted, err);
 }
 
-int topics_delete(struct topics *t, struct err *err)
+int topics_delete(void *ctx, struct err *err)
 {
+	struct topics *t = ctx;
 	struct delete_call d = {.arena = t->arena, .timeout_ms = topics_timeout_ms(t->args)};
 	bool by_pattern = false;
 	int rc = topics_match(t, &d.names, &by_pattern, err);

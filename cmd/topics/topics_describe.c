@@ -448,8 +448,9 @@ static int describe_read(struct description *d, const struct str *names, struct 
 	return rc;
 }
 
-int topics_describe(struct topics *t, struct err *err)
+int topics_describe(void *ctx, struct err *err)
 {
+	struct topics *t = ctx;
 	const struct topics_args *args = t->args;
 	struct description d = {.t = t,
 				.run = t->run,

@@ -6,6 +6,7 @@
 #include "cmd/cli/connect.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/registry_opts.h"
+#include "cmd/cli/verb.h"
 
 #include "client/admin_batch.h"
 #include "client/partition_index.h"
@@ -18,7 +19,6 @@
 struct topics_args {
 	struct cluster_args cluster;
 	struct output_args output;
-	bool create, list, describe, alter, delete, analyze;
 	struct opt_list topics; /* --topic; Apache's tool takes one */
 	const char *topic_id;
 	struct opt_list configs;
@@ -125,16 +125,13 @@ static inline int32_t topics_timeout_ms(const struct topics_args *args)
 
 /* ---- The actions -------------------------------------------------------------------------- */
 
-MUST_USE int topics_list(struct topics *t, struct err *err);
-MUST_USE int topics_describe(struct topics *t, struct err *err);
-MUST_USE int topics_create(struct topics *t, struct err *err);
+/* `ctx` is a struct topics. */
+verb_fn topics_list, topics_describe, topics_create, topics_delete, topics_analyze;
 MUST_USE int topics_alter(struct topics *t, struct err *err);
 /* --alter with --config, or with --delete-config, which only --zookeeper allows. */
 MUST_USE int topics_alter_configs(struct topics *t, struct err *err);
-MUST_USE int topics_delete(struct topics *t, struct err *err);
 /* Checks and parses the options of --analyze, before connecting. E_USAGE. */
 MUST_USE int topics_analyze_check(struct topics *t, struct err *err);
-MUST_USE int topics_analyze(struct topics *t, struct err *err);
 
 /* What happened to one topic of an action: counts it, and tells it under kavka's name. `says` is
  * printed where it went well ("Created topic a.", NULL: nothing). */

@@ -128,8 +128,9 @@ static void list_read_moves(struct topics *t)
 		t->moves = reassignments_of(t->arena, call->response);
 }
 
-int topics_list(struct topics *t, struct err *err)
+int topics_list(void *ctx, struct err *err)
 {
+	struct topics *t = ctx;
 	struct topic_names names;
 	int rc = topics_match_any(t, &names, err);
 

@@ -69,7 +69,7 @@ static int match_exists(struct topics *t, struct str name, struct err *err)
 
 static bool match_may_lose_data(const struct topics_args *args)
 {
-	bool may_lose = args->delete;
+	bool may_lose = false;
 
 	for (unsigned i = 0; i < args->configs.count; i++) {
 		const char *pair = args->configs.items[i], *equals = strchr(pair, '=');
@@ -91,9 +91,9 @@ static struct filter *match_filter(struct topics *t, const char *wanted, struct 
 	const char *warning = NULL;
 	struct filter *filter;
 
-	if (t->policy.names_are_patterns || !(t->args->alter || t->args->delete))
+	if (t->policy.names_are_patterns || !verb_is(t->run, "alter delete"))
 		return filter_new(wanted, err);
-	if (match_may_lose_data(t->args))
+	if (verb_is(t->run, "delete") || match_may_lose_data(t->args))
 		filter = filter_new(filter_quote_all_names(t->arena, wanted), err);
 	else
 		filter = filter_new(filter_quote_names(t->arena, wanted, names, count), err);
@@ -137,7 +137,8 @@ static int match_one(struct topics *t, const char *wanted, bool is_error, bool *
 		if (!is_exact && filter && !filter_matches(filter, topics[i].name))
 			continue;
 		/* Nobody means these by a pattern. */
-		if (!t->policy.names_are_patterns && t->args->delete && is_internal && !is_exact)
+		if (!t->policy.names_are_patterns && verb_is(t->run, "delete") && is_internal &&
+		    !is_exact)
 			continue;
 		is_chosen[i] = is_found = true;
 	}

@@ -17,9 +17,9 @@
 
 static bool wait_is_over(const struct topics *t, const struct metadata_response_topic *topic)
 {
-	int64_t least = t->args->alter ? t->args->partitions : 1;
+	int64_t least = verb_is(t->run, "alter") ? t->args->partitions : 1;
 
-	if (t->args->delete)
+	if (verb_is(t->run, "delete"))
 		return topic->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
 	if (topic->error_code != KERR_NONE || topic->partitions_count < least)
 		return false;
@@ -53,8 +53,9 @@ static int wait_for_one(struct topics *t, const struct topic_names *names, int64
 			return 0;
 		if (clock_mono_ms() >= until)
 			return err_set(err, E_TIMEOUT,
-				       t->args->delete ? "%d topics still exist after %d s"
-						       : "%d topics lack leaders after %d s",
+				       verb_is(t->run, "delete")
+					       ? "%d topics still exist after %d s"
+					       : "%d topics lack leaders after %d s",
 				       open, (int)(limit_ms / 1000));
 		rc = client_sleep(t->client, WAIT_STEP_MS);
 		if (rc < 0)

@@ -96,18 +96,15 @@ static int transactions_run(struct run *run, struct transactions_args *args,
 			    transactions_work *work);
 static transactions_work list_all, describe_one, terminate_one;
 
-static const struct verb id_verbs[] = {{.object = "transactional-id"}, {0}};
-static const struct verb topic_verbs[] = {{.object = "topic"}, {0}};
-
 /* Defines a subcommand and its run function. */
-#define SUB(id, work, called, others, words, text) \
+#define SUB(id, work, called, others, operand, text) \
 	static int id##_run(struct run *run, void *args) \
 	{ \
 		return transactions_run(run, args, work); \
 	} \
 	static const struct command transactions_##id = {.name = (called), \
 							 .also = (others), \
-							 .verbs = (words), \
+							 .object = (operand), \
 							 .dialect = ARGPARSE, \
 							 .summary = (text), \
 							 .opts = id##_opts, \
@@ -117,17 +114,16 @@ static const struct verb topic_verbs[] = {{.object = "topic"}, {0}};
 							 .refuse = argparse_refuse}
 
 SUB(list, list_all, "list", "ls", NULL, "list transactional ids and their transaction states");
-SUB(describe, describe_one, "describe", "show", id_verbs, "describe a transactional id");
-SUB(producers, producers_describe, "describe-producers", "producers", topic_verbs,
+SUB(describe, describe_one, "describe", "show", "transactional-id", "describe a transactional id");
+SUB(producers, producers_describe, "describe-producers", "producers", "topic",
     "describe the active producers of a partition");
-SUB(abort, producers_abort, "abort", NULL, topic_verbs,
-    "abort a hanging transaction in one partition");
-SUB(hanging, producers_find_hanging, "find-hanging", "hanging", topic_verbs,
+SUB(abort, producers_abort, "abort", NULL, "topic", "abort a hanging transaction in one partition");
+SUB(hanging, producers_find_hanging, "find-hanging", "hanging", "topic",
     "find transactions that no coordinator will complete");
-SUB(terminate, terminate_one, "forceTerminateTransaction", "terminate", id_verbs,
+SUB(terminate, terminate_one, "forceTerminateTransaction", "terminate", "transactional-id",
     "abort a transaction and fence its producer");
 
-static const struct command *const transactions_subs[] = {
+static const struct command *const transactions_verbs[] = {
 	&transactions_list,
 	&transactions_describe,
 	&transactions_producers,
@@ -153,7 +149,7 @@ const struct command cmd_transactions = {
 	.summary = "list and describe transactions, and abort hanging ones",
 	.opts = transactions_opts,
 	.args_size = sizeof(struct transactions_args),
-	.subs = transactions_subs,
+	.verbs = transactions_verbs,
 	.refuse = argparse_refuse,
 	.section = SECTION_GROUPS,
 	.examples = transactions_examples,

@@ -13,8 +13,8 @@ struct verify_args {
 
 static const struct opt verify_opts[] = {OPT_END};
 
-static const struct command *const verify_subs[] = {&cmd_verify_produce, &cmd_verify_consume,
-						    &cmd_verify_share, NULL};
+static const struct command *const verify_verbs[] = {&cmd_verify_produce, &cmd_verify_consume,
+						     &cmd_verify_share, NULL};
 
 static const struct example verify_examples[] = {
 	{"kavka verify produce --topic test --max-messages 1000", "report acknowledged records"},
@@ -27,7 +27,7 @@ const struct command cmd_verify = {
 	.summary = "produce or consume records, and report each event as JSON",
 	.opts = verify_opts,
 	.args_size = sizeof(struct verify_args),
-	.subs = verify_subs,
+	.verbs = verify_verbs,
 	.section = SECTION_DIAGNOSTICS,
 	.examples = verify_examples,
 };

@@ -1,6 +1,7 @@
 #include "cmd/web/order.h"
 
 #include "cmd/cli/command.h"
+#include "cmd/cli/verb.h"
 
 #include "lab/lab.h"
 #include "output/escape.h"
@@ -31,6 +32,7 @@ static const struct file_command {
 struct making {
 	struct order *order;
 	const struct order_place *place;
+	const struct opt *opts; /* of the command or its subcommand */
 	struct arena *arena;
 	struct out line;
 	unsigned count;
@@ -70,21 +72,14 @@ static const char *value_text(struct arena *a, const json_t *value)
 	return json_is_string(value) ? arena_strdup(a, json_string_value(value)) : NULL;
 }
 
-static const struct opt *order_command_opts(const struct making *m)
-{
-	const struct command *command = command_find(m->order->argv[1]);
-
-	if (command->subs)
-		command = command_find_sub(command, m->order->argv[2]);
-	return command->opts;
-}
-
 /* The row of the command's own table; NULL if a page may not give that option. */
 static const struct opt *order_opt(const struct making *m, const char *name)
 {
-	if (!word_in(m->order->row->options, name, strlen(name)))
+	const struct opt *opt = opt_find(m->opts, name, strlen(name));
+
+	if (!opt || opt->type == OPT_VERB || !word_in(m->order->row->options, name, strlen(name)))
 		return NULL;
-	return opt_find(order_command_opts(m), name, strlen(name));
+	return opt;
 }
 
 static int order_option(struct making *m, const struct opt *opt, const json_t *value,
@@ -172,7 +167,7 @@ static bool lesson_is_built_in(struct arena *a, const char *word)
 	long number = strtol(word, &end, 10);
 	struct lesson_search s = {.wanted = word, .number = *end ? 0 : number};
 
-	command_find_sub(command_find("lab"), "lesson")->offer_words(a, lesson_offered, &s);
+	verb_find(command_find("lab"), "lesson")->offer_words(a, lesson_offered, &s);
 	return s.is_found;
 }
 
@@ -282,7 +277,7 @@ static bool order_takes(const struct making *m, const char *option)
 	/* These accept it only with --analyze and --peek, which a page may not give. */
 	if (word_in("registry", name, len) && word_in("topics groups", command, strlen(command)))
 		return false;
-	return opt_find(order_command_opts(m), name, len) != NULL;
+	return opt_find(m->opts, name, len) != NULL;
 }
 
 /* Adds the options that select the cluster or the lab. */
@@ -333,6 +328,20 @@ static const struct order_row *order_row(const char *command)
 	return NULL;
 }
 
+/* Looks up the command and the verb that argv has so far. */
+static void order_resolve(struct making *m)
+{
+	struct order *order = m->order;
+	const struct command *command = command_find(order->argv[1]);
+	const struct command *verb = order->argv[2] ? verb_find(command, order->argv[2]) : NULL;
+
+	m->opts = verb && verb->opts ? verb->opts : command->opts;
+	if (order->row->kind == ORDER_BY_VERB)
+		order->changes_cluster = !verb || !verb->is_read_only;
+	else
+		order->changes_cluster = order->row->kind == ORDER_CHANGES;
+}
+
 static int order_make(struct making *m, json_t *json, struct err *err)
 {
 	const char *command, *input = "";
@@ -359,6 +368,8 @@ static int order_make(struct making *m, json_t *json, struct err *err)
 	rc = order_add(m, "kavka", err);
 	if (rc == 0)
 		rc = order_words(m, row->command, err);
+	if (rc == 0)
+		order_resolve(m);
 	if (rc == 0 && !has_separator)
 		rc = order_arguments(m, arguments, err);
 	if (rc == 0)

@@ -7,6 +7,7 @@
 #include "base/err.h"
 
 enum order_kind {
+	ORDER_BY_VERB, /* it changes the cluster unless the verb's row is read-only */
 	ORDER_READS,
 	ORDER_CHANGES, /* the cluster */
 	/* The same for a schema registry or a Connect cluster: no bootstrap servers, and names as
@@ -29,6 +30,7 @@ struct order {
 	const char **argv; /* NULL-terminated */
 	const char *line;  /* the equivalent shell command, for display */
 	struct str input;
+	bool changes_cluster;
 	bool is_dry; /* only the line is wanted */
 };
 

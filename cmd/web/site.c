@@ -319,8 +319,7 @@ static void request_start_child(struct request *r)
 /* A lab's permission does not extend to a registry or a Connect cluster, which may be any. */
 static bool order_needs_permission(const struct order *order, const struct order_place *place)
 {
-	return order->row->kind == ORDER_SERVICE_CHANGES ||
-	       (order->row->kind == ORDER_CHANGES && !place->lab);
+	return order->row->kind == ORDER_SERVICE_CHANGES || (order->changes_cluster && !place->lab);
 }
 
 /* A connection from the teacher's account may be a tunnel or a proxy that serves the class. */

@@ -72,8 +72,8 @@ static const struct command cmd_zookeeper_start = {
 	.examples = start_examples,
 };
 
-static const struct command *const zookeeper_subs[] = {&cmd_zookeeper_start, &cmd_zookeeper_shell,
-						       NULL};
+static const struct command *const zookeeper_verbs[] = {&cmd_zookeeper_start, &cmd_zookeeper_shell,
+							NULL};
 
 static const struct opt zookeeper_opts[] = {OPT_END};
 
@@ -88,7 +88,7 @@ const struct command cmd_zookeeper = {
 	.dialect = JOPT,
 	.summary = "run a controller in place of ZooKeeper",
 	.opts = zookeeper_opts,
-	.subs = zookeeper_subs,
+	.verbs = zookeeper_verbs,
 	.section = SECTION_SERVERS,
 	.examples = zookeeper_examples,
 };

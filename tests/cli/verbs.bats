@@ -64,6 +64,16 @@ fill()
 	err_has "warning: --execute does not apply to ls"
 }
 
+@test "verbs: an ignored option gets one warning, and a refused one an error" {
+	local action
+	for action in list --list; do
+		exits 0 groups "$action" --shift-by 1
+		[ "$stderr" = "kavka groups: warning: --shift-by has no effect except in a reset" ]
+		exits 2 groups "$action" --all-groups
+		exits 2 groups "$action" --members
+	done
+}
+
 @test "verbs: after an action, a verb's name is an operand" {
 	exits 0 topics --create purge --dry-run
 	exits 0 topics create count --dry-run

@@ -2,7 +2,7 @@
 #include "cmd/connect/cli/manual.h"
 #include "cmd/connect/cli/process.h"
 
-static const struct command *const connect_subs[] = {
+static const struct command *const connect_verbs[] = {
 	&connect_standalone_command,   &connect_distributed_command,
 	&connect_mirror_maker_command, &connect_internal_topics_command,
 	&connect_plugin_path_command,  NULL,
@@ -24,7 +24,7 @@ const struct command cmd_connect = {
 	.section = SECTION_SERVERS,
 	.examples = connect_examples,
 	.opts = connect_opts,
-	.subs = connect_subs,
+	.verbs = connect_verbs,
 	.man_write = man_write_connect,
 	.man_mark = "@CONNECT@\n",
 };

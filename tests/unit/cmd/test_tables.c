@@ -67,8 +67,8 @@ static void test_help_and_manual_agree(void **state)
 		help_write(&help, table[i], false, 80);
 		man_write_options(&man, table[i]);
 		check_rows(table[i], text_of(&help), text_of(&man));
-		for (unsigned s = 0; table[i]->subs && table[i]->subs[s]; s++)
-			check_rows(table[i]->subs[s], (char *)help.data, (char *)man.data);
+		for (unsigned s = 0; command_has_subs(table[i]) && table[i]->verbs[s]; s++)
+			check_rows(table[i]->verbs[s], (char *)help.data, (char *)man.data);
 		out_fini(&help);
 		out_fini(&man);
 	}
@@ -127,8 +127,8 @@ static void test_names_are_found(void **state)
 	assert_non_null(command_find_alias("kafka-share-groups"));
 	assert_null(command_find_alias(".sh"));
 	assert_null(command_find_alias("kafka-topic"));
-	assert_non_null(command_find_sub(&cmd_storage, "format"));
-	assert_null(command_find_sub(&cmd_storage, "forma"));
+	assert_non_null(verb_find(&cmd_storage, "format"));
+	assert_null(verb_find(&cmd_storage, "forma"));
 }
 
 static bool has_option(const struct command *c, const char *name, size_t len)
@@ -156,7 +156,7 @@ static void check_example(const char *line)
 	struct err err = {0};
 	char text[256];
 	int at = 2;
-	const struct verb *verb;
+	const struct command *verb;
 	wordexp_t words;
 	void *args;
 
@@ -166,13 +166,11 @@ static void check_example(const char *line)
 	run.command = command_find(words.we_wordv[1]);
 	assert_non_null(run.command);
 	verb = words.we_wordv[at] ? verb_find(run.command, words.we_wordv[at]) : NULL;
-	if (verb && verb->command) {
-		run.command = verb->command;
+	if (verb && verb->run) {
+		run.command = verb;
 		at++;
 	}
-	if (run.command->subs)
-		run.command = command_find_sub(run.command, words.we_wordv[at++]);
-	assert_non_null(run.command);
+	assert_non_null(run.command->run);
 	run.name = "kavka";
 	arena_init(&run.arena);
 	args = arena_zalloc(&run.arena, run.command->args_size + 1);
@@ -205,6 +203,8 @@ static void check_common_options(const struct command *const *tools)
 		const struct command *c = tools[i];
 		char option[128];
 
+		if (!c->opts)
+			continue;
 		check_accepts(c, "-q", "quiet");
 		if (opt_has(c, "bootstrap-server"))
 			check_accepts(c, "-bhost:1", "bootstrap-server");
@@ -219,7 +219,7 @@ static void check_common_options(const struct command *const *tools)
 			    (strstr(option, "-ms=") || strstr(o->help, "milliseconds")))
 				check_accepts(c, option, o->name);
 		}
-		check_common_options(c->subs);
+		check_common_options(c->verbs);
 		check_common_options(c->aliases);
 	}
 }
@@ -297,13 +297,11 @@ static void check_short_help(struct arena *a, const char *parent, const struct c
 		word_count += *at == ' ';
 	if (c->most_used && opt_section_most_used(a, c)->count != word_count)
 		fail_msg("%s: `most_used` names an unknown option", name);
-	for (unsigned i = 0; c->subs && c->subs[i]; i++)
-		check_short_help(a, name, c->subs[i]);
-	for (const struct verb *v = c->verbs; v && v->words; v++) {
-		const struct command *sub = verb_as_command(a, c, v);
+	for (const struct command *const *v = c->verbs; v && *v; v++) {
+		const struct command *sub = verb_as_command(a, c, *v);
 
 		check_short_help(a, name, sub);
-		for (const struct example *e = sub->examples; e->line; e++)
+		for (const struct example *e = sub->examples; e && e->line; e++)
 			check_example(e->line);
 	}
 }
@@ -359,7 +357,7 @@ static void check_classes(const struct command *const *tools)
 			assert_non_null(c->alias);
 			assert_ptr_equal(command_find_class(c->java_class), c);
 		}
-		check_classes(c->subs);
+		check_classes(c->verbs);
 		check_classes(c->aliases);
 	}
 }
@@ -399,8 +397,8 @@ static void test_what_pages_may_run(void **state)
 		snprintf(name, sizeof(name), "%.*s", (int)strcspn(row->command, " "), row->command);
 		c = command_find(name);
 		assert_non_null(c);
-		if (verb && c->subs)
-			c = command_find_sub(c, verb + 1);
+		if (verb && command_has_subs(c))
+			c = verb_find(c, verb + 1);
 		else if (verb)
 			assert_non_null(verb_find(c, verb + 1));
 		assert_non_null(c);

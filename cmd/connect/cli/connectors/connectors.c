@@ -76,14 +76,11 @@ static const struct opt plugins_opts[] = {
 };
 
 #define SUB(label, rows, function, ...) \
-	&(const struct command) \
-	{ \
-		.name = (label), .opts = (rows), .args_size = sizeof(struct connectors_args), \
-		.run = (function), __VA_ARGS__ \
-	}
+	VERB(label, .opts = (rows), .args_size = sizeof(struct connectors_args), \
+	     .run = (function), __VA_ARGS__)
 #define NAMES(usage) .words = (usage), .offer_names = connectors_offer_names
 
-static const struct command *const connectors_subs[] = {
+static const struct command *const connectors_verbs[] = {
 	SUB("list", plain_opts, connectors_list, .also = "ls", .summary = "list the connectors"),
 	SUB("status", plain_opts, connectors_status, NAMES("[name ...]"), .also = "describe",
 	    .summary = "show the state of connectors and their tasks"),
@@ -125,5 +122,5 @@ const struct command cmd_connectors = {
 	.section = SECTION_CLUSTER,
 	.examples = connectors_examples,
 	.opts = connectors_opts,
-	.subs = connectors_subs,
+	.verbs = connectors_verbs,
 };

@@ -103,25 +103,24 @@ static void test_names_and_defaults_count_by_place(void **state)
 	const char *types[] = {"users", "clients"}, *names[] = {"c1"};
 	char *argv[] = {"--entity-type", "users",   "--entity-default",
 			"--entity-type", "clients", "--entity-name=c1"};
-	struct configs_args args = {.describe = true,
-				    .entity_types = {types, 2},
-				    .entity_names = {names, 1},
-				    .entity_default = true};
+	struct configs_args args = {
+		.entity_types = {types, 2}, .entity_names = {names, 1}, .entity_default = true};
 	struct entities e;
 	struct err err;
 
 	(void)state;
+	run.verb = VERB("describe");
 	assert_int_equal(entities(&args, 6, argv, &e, &err), 0);
 	assert_int_equal(e.type_count, 2);
 	assert_int_equal(e.name_count, 2);
 	assert_int_equal(e.names[0].len, 0);
 	assert_true(str_is(e.names[1], "c1"));
-	args = (struct configs_args){.describe = true, .user_defaults = true, .client = "c"};
+	args = (struct configs_args){.user_defaults = true, .client = "c"};
 	assert_int_equal(entities(&args, 0, NULL, &e, &err), 0);
 	assert_string_equal(e.types[0]->plural, "clients");
 	assert_string_equal(e.types[1]->plural, "users");
 	/* A value is not an option. */
-	args = (struct configs_args){.describe = true, .client = "--entity-default"};
+	args = (struct configs_args){.client = "--entity-default"};
 	assert_int_equal(entities(&args, 2, (char *[]){"--client", "--entity-default"}, &e, &err),
 			 0);
 	assert_int_equal(e.name_count, 1);
@@ -131,20 +130,22 @@ static void test_names_and_defaults_count_by_place(void **state)
 static void test_entities_that_make_no_sense(void **state)
 {
 	const char *twice[] = {"topics", "topics"}, *mixed[] = {"topics", "brokers"};
-	struct configs_args args = {.describe = true, .entity_types = {twice, 2}};
+	struct configs_args args = {.entity_types = {twice, 2}};
 	struct entities e;
 	struct err err;
 
 	(void)state;
+	run.verb = VERB("describe");
 	assert_int_equal(entities(&args, 0, NULL, &e, &err), E_INVALID);
 	assert_string_equal(err.text, "Duplicate entity type(s) specified: topics");
 	args.entity_types = (struct opt_list){mixed, 2};
 	assert_int_equal(entities(&args, 0, NULL, &e, &err), E_INVALID);
-	args = (struct configs_args){.describe = true, .broker = "x"};
+	args = (struct configs_args){.broker = "x"};
 	assert_int_equal(entities(&args, 0, NULL, &e, &err), E_INVALID);
 	assert_string_equal(err.text, "The entity name for brokers must be a valid integer broker "
 				      "id, but it is: x");
-	args = (struct configs_args){.alter = true, .user = "u"};
+	run.verb = VERB("alter");
+	args = (struct configs_args){.user = "u"};
 	assert_int_equal(entities(&args, 0, NULL, &e, &err), E_INVALID);
 }
 

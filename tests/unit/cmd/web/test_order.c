@@ -1,7 +1,7 @@
 /* If these fail: a page runs another command than it shows, or one that it is not allowed to. */
 #include "unit/support.h"
 
-#include "cmd/cli/command.h"
+#include "cmd/cli/verb.h"
 #include "cmd/web/order.h"
 
 #include <stdio.h>
@@ -163,12 +163,45 @@ static void test_every_command_gets_the_cluster(void **state)
 	for (const struct order_row *row = order_rows; row->command; row++) {
 		char body[100];
 
-		if (row->kind != ORDER_READS && row->kind != ORDER_CHANGES)
+		if (row->kind != ORDER_READS && row->kind != ORDER_CHANGES &&
+		    row->kind != ORDER_BY_VERB)
 			continue;
 		snprintf(body, sizeof(body), "{\"command\":\"%s\"}", row->command);
 		assert_non_null(
 			strstr(run_of(body, &at), "|--command-config=s|--bootstrap-server=b|"));
 	}
+}
+
+/* The page would change a cluster without --allow-changes. */
+static void test_a_verb_is_judged_by_its_row(void **state)
+{
+	struct arena a;
+
+	(void)state;
+	arena_init(&a);
+	for (const struct order_row *row = order_rows; row->command; row++) {
+		const char *start = arena_printf(&a, "{\"command\":\"%s\"", row->command);
+		const struct command *c =
+			command_find(arena_strndup(&a, row->command, strcspn(row->command, " ")));
+		bool reads = strstr(row->command, " list") || strstr(row->command, " describe");
+		struct order order;
+
+		assert_int_equal(row->kind == ORDER_BY_VERB, command_runs_verbs(c));
+		if (row->kind != ORDER_BY_VERB)
+			continue;
+		assert_int_equal(order_parse(&order, str_of(arena_printf(&a, "%s}", start)), &place,
+					     &a, NULL),
+				 0);
+		assert_int_equal(order.changes_cluster, !reads);
+		for (const struct opt *o = c->opts; o->name; o++) {
+			const char *body =
+				arena_printf(&a, "%s,\"options\":{\"%s\":true}}", start, o->name);
+
+			if (o->type == OPT_VERB)
+				assert_non_null(strstr(run_of(body, &place), "is not allowed"));
+		}
+	}
+	arena_fini(&a);
 }
 
 static void test_what_is_refused(void **state)
@@ -227,6 +260,7 @@ int main(void)
 		cmocka_unit_test(test_a_file_is_always_the_input),
 		cmocka_unit_test(test_a_command_gets_only_its_own_services),
 		cmocka_unit_test(test_every_command_gets_the_cluster),
+		cmocka_unit_test(test_a_verb_is_judged_by_its_row),
 		cmocka_unit_test(test_what_is_refused),
 		cmocka_unit_test(test_too_many_words),
 	};
