@@ -309,7 +309,7 @@ static void complete_word(struct completion *c, const struct command *command)
 		else if (command_runs_verbs(named))
 			complete_verbs(c, named);
 	} else if (command->complete_words == COMPLETE_PROFILE && run->word_count > 4 &&
-		   strstr(command->words, "key=value")) {
+		   command->words && strstr(command->words, "key=value")) {
 		complete_client_configs(c);
 		complete_offer(c, "protect=confirm", "Ask before data is deleted or offsets move.");
 		complete_offer(c, "protect=read-only", "Refuse every change.");

@@ -188,3 +188,9 @@ types()
 	run -0 types hunter2 hunter2
 	[[ $output == *"credential of user $T"* && $output != *hunter* ]]
 }
+
+@test "verbs: completion after a subcommand that takes no operands" {
+	exits 0 complete -- kavka profile list --json ""
+	[[ $output != *protect=* ]]
+	prints protect=confirm complete -- kavka profile set prod ""
+}
