@@ -115,7 +115,7 @@ int backslash_run(struct console *c, const char *line, struct err *err)
 		return err_set(err, E_USAGE, CONSOLE_NO_TOPIC);
 	if ((row->needs & NEEDS_TXN) && c->sender.txn == SENDER_TXN_NONE)
 		return err_set(err, E_USAGE, "no transaction is open: use \\begin");
-	if ((row->needs & NEEDS_NO_GROUP) && c->follower.group)
+	if ((row->needs & NEEDS_NO_GROUP) && c->receiver.group)
 		return err_set(err, E_USAGE,
 			       "\\%s would move the group's offsets: leave it with \\group",
 			       row->name);
@@ -244,7 +244,7 @@ static int run_tail(struct console *c, const struct shell_words *words, struct e
 
 	if ((end && *end) || count < 0 || count > CONSOLE_TAIL_MAX)
 		return err_set(err, E_USAGE, "the count must be from 0 to %d", CONSOLE_TAIL_MAX);
-	return follower_tail(c, count, err);
+	return receiver_tail(c, count, err);
 }
 
 static int run_seek(struct console *c, const struct shell_words *words, struct err *err)
@@ -255,14 +255,14 @@ static int run_seek(struct console *c, const struct shell_words *words, struct e
 	if (rc == 0 && (place.kind == PLACE_STORED || place.kind == PLACE_STOP_TIME))
 		return err_set(err, E_USAGE, "cannot seek to '%s'", words->items[0]);
 	zoneless_note(c->run, words->items[0]);
-	return rc < 0 ? rc : follower_seek(c, place, err);
+	return rc < 0 ? rc : receiver_seek(c, place, err);
 }
 
 static int run_pause(struct console *c, const struct shell_words *words UNUSED,
 		     struct err *err UNUSED)
 {
 	display_restart(c);
-	c->follower.is_paused = c->follower.is_paging = true;
+	c->receiver.is_paused = c->receiver.is_paging = true;
 	console_say(c, TONE_DIM, "Press Enter to resume.");
 	return 0;
 }

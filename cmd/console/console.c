@@ -109,11 +109,11 @@ static void console_show_prompt(struct console *c)
 		text_list_add(&state, "headers");
 	if (c->display->decoding.selector)
 		text_list_add(&state, "filter");
-	if (c->follower.group)
-		text_list_add(&state, "group %s", c->follower.group);
+	if (c->receiver.group)
+		text_list_add(&state, "group %s", c->receiver.group);
 	if (s->txn != SENDER_TXN_NONE)
 		text_list_add(&state, "%s", s->txn == SENDER_TXN_OPEN ? "txn" : "failed txn");
-	if (c->follower.is_paused)
+	if (c->receiver.is_paused)
 		text_list_add(&state, "paused");
 
 	text_list_add(&text, "%s", c->cluster_name);
@@ -167,8 +167,8 @@ static int console_execute(struct console *c, const char *line, struct err *err)
 	if (backslash_of(line))
 		return backslash_run(c, backslash_of(line), err);
 	if (!*word) {
-		if (c->follower.is_paused)
-			follower_resume(c);
+		if (c->receiver.is_paused)
+			receiver_resume(c);
 		return 0;
 	}
 	if (asks_for_help(line)) {
@@ -185,8 +185,8 @@ static int console_execute(struct console *c, const char *line, struct err *err)
 static void console_each_client(struct console *c, void (*each)(struct client *client))
 {
 	each(c->admin.client);
-	if (c->follower.connection.client)
-		each(c->follower.connection.client);
+	if (c->receiver.connection.client)
+		each(c->receiver.connection.client);
 	if (c->sender.connection.client)
 		each(c->sender.connection.client);
 }
@@ -222,8 +222,8 @@ static void console_wake(void *ctx)
 	struct console *c = ctx;
 
 	c->has_input = true;
-	if (c->follower.consumer)
-		consumer_wake(c->follower.consumer);
+	if (c->receiver.consumer)
+		consumer_wake(c->receiver.consumer);
 }
 
 static bool console_has_input(void *ctx)
@@ -271,8 +271,8 @@ static void console_loop(struct console *c)
 			return;
 		if (rc == 1)
 			console_take_line(c, arena_strndup(&c->scratch, line.data, line.len));
-		else if (c->follower.consumer)
-			follower_step(c);
+		else if (c->receiver.consumer)
+			receiver_step(c);
 		else
 			(void)!client_wait(c->admin.client, console_has_input, c, CONSOLE_TICK_MS);
 	}
@@ -324,8 +324,8 @@ static void console_stop(struct console *c)
 	if (c->sender.txn != SENDER_TXN_NONE && sender_abort(c, &err) < 0)
 		console_report(c, &err);
 	sender_close(c);
-	c->signals.other_client = c->follower.connection.client;
-	follower_close(c);
+	c->signals.other_client = c->receiver.connection.client;
+	receiver_close(c);
 	say_set_hook(NULL, NULL);
 	signals_stop(&c->signals);
 }

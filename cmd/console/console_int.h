@@ -4,7 +4,7 @@
  *	backslash.c	the table of backslash commands
  *	completion.c	the TAB key
  *	session.c	the clients, and the choice of topic and group
- *	follower.c	the consumer
+ *	receiver.c	the consumer
  *	display.c	decoding, filtering and printing, at a rate that a terminal can show
  *	sender.c	the producer and its transactions
  *	external.c	child processes: other commands and the editor
@@ -51,7 +51,7 @@ struct display {
 	uint64_t record_rows; /* of the last record, as an estimate for the next */
 };
 
-struct follower {
+struct receiver {
 	struct connection connection;
 	struct consumer *consumer; /* NULL: no topic */
 	const char *group;         /* NULL: the partitions are assigned manually */
@@ -94,7 +94,7 @@ struct console {
 	struct out *held_warnings;
 	bool has_input, is_done;
 	struct display *display;
-	struct follower follower;
+	struct receiver receiver;
 	struct sender sender;
 };
 
@@ -155,18 +155,18 @@ MUST_USE int session_use_topic(struct console *c, const char *topic, int64_t tai
 /* NULL: leaves the group. */
 MUST_USE int session_use_group(struct console *c, const char *group, struct err *err);
 
-/* ---- follower.c ---- */
+/* ---- receiver.c ---- */
 
 /* Replaces the consumer. Without a group it starts at the beginning, unless it is moved.
  * A failure deselects the topic. */
-MUST_USE int follower_open(struct console *c, const char *group, struct err *err);
-void follower_close(struct console *c);
+MUST_USE int receiver_open(struct console *c, const char *group, struct err *err);
+void receiver_close(struct console *c);
 /* Shows the last `count` selected records. Reading continues at the end, even after an error. */
-MUST_USE int follower_tail(struct console *c, int64_t count, struct err *err);
-MUST_USE int follower_seek(struct console *c, struct place place, struct err *err);
-void follower_resume(struct console *c);
+MUST_USE int receiver_tail(struct console *c, int64_t count, struct err *err);
+MUST_USE int receiver_seek(struct console *c, struct place place, struct err *err);
+void receiver_resume(struct console *c);
 /* Waits up to a tick for records, and shows them. */
-void follower_step(struct console *c);
+void receiver_step(struct console *c);
 
 /* ---- display.c ---- */
 

@@ -174,7 +174,7 @@ int display_select(struct console *c, const struct record_view *v,
 	struct err err = {0};
 	int count;
 
-	serde_set_outage_policy(serde, c->follower.group ? OUTAGE_FAILS_FILTERS : OUTAGE_TOLERATED);
+	serde_set_outage_policy(serde, c->receiver.group ? OUTAGE_FAILS_FILTERS : OUTAGE_TOLERATED);
 	count = selector_run(c->display->decoding.selector, v, results, &err);
 	if (serde_is_outage(count)) {
 		console_report(c, &err);

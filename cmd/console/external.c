@@ -87,8 +87,8 @@ int external_run(struct console *c, const struct shell_words *words, struct err 
 	if (rc == 0)
 		rc = external_wait(c, child.pid, words->items[0], err);
 	/* The command may have added partitions. */
-	if (c->follower.consumer)
-		client_refresh(c->follower.connection.client);
+	if (c->receiver.consumer)
+		client_refresh(c->receiver.connection.client);
 	if (c->sender.producer)
 		client_refresh(c->sender.connection.client);
 	return rc;

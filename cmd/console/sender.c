@@ -27,9 +27,9 @@ static void sender_delivered(void *ctx, const struct producer_report *report)
 		console_say(c, TONE_GREEN, "sent to partition %d at offset %" PRId64,
 			    report->partition, report->base_offset);
 	}
-	if (!c->follower.group && c->follower.consumer &&
-	    report->partition >= c->follower.partition_count)
-		client_refresh(c->follower.connection.client);
+	if (!c->receiver.group && c->receiver.consumer &&
+	    report->partition >= c->receiver.partition_count)
+		client_refresh(c->receiver.connection.client);
 }
 
 static void sender_watch(struct timer *timer)

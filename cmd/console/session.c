@@ -164,10 +164,10 @@ int session_use_topic(struct console *c, const char *topic, int64_t tail, struct
 	c->topic = arena_strdup(&c->run->arena, topic);
 	c->has_schema[SERDE_KEY] = c->has_schema[SERDE_VALUE] = false;
 	session_load_history(c);
-	rc = follower_open(c, NULL, err);
+	rc = receiver_open(c, NULL, err);
 	if (rc < 0 || is_new)
 		return rc;
-	return follower_tail(c, tail, err);
+	return receiver_tail(c, tail, err);
 }
 
 int session_use_group(struct console *c, const char *group, struct err *err)
@@ -175,8 +175,8 @@ int session_use_group(struct console *c, const char *group, struct err *err)
 	int rc;
 
 	if (!group) {
-		rc = follower_open(c, NULL, err);
-		return rc < 0 ? rc : follower_tail(c, 0, err);
+		rc = receiver_open(c, NULL, err);
+		return rc < 0 ? rc : receiver_tail(c, 0, err);
 	}
 
 	const char *change = arena_printf(&c->scratch, "move the offsets of group %s", group);
@@ -187,5 +187,5 @@ int session_use_group(struct console *c, const char *group, struct err *err)
 			    c->cluster_name, change);
 		rc = console_confirm(c, "Continue?", err);
 	}
-	return rc < 0 ? rc : follower_open(c, arena_strdup(&c->run->arena, group), err);
+	return rc < 0 ? rc : receiver_open(c, arena_strdup(&c->run->arena, group), err);
 }

@@ -4,7 +4,7 @@
  * After a seek or a pause it pages instead, until it has caught up. In a group it always pages, so
  * that no offset is committed for an omitted record.
  *
- * A paused follower still polls, to remain in its group: it gives each batch back and pauses that
+ * A paused receiver still polls, to remain in its group: it gives each batch back and pauses that
  * partition. */
 #include "cmd/console/console_int.h"
 
@@ -23,7 +23,7 @@
 /* A shorter outage, such as a leader election, is not reported. */
 #define OUTAGE_MS 2000
 
-static void follower_assigned(void *ctx, const struct position *parts, size_t count)
+static void receiver_assigned(void *ctx, const struct position *parts, size_t count)
 {
 	struct console *c = ctx;
 	struct text_list list = text_list_of(&c->scratch, ", ");
@@ -36,148 +36,148 @@ static void follower_assigned(void *ctx, const struct position *parts, size_t co
 			    list.text);
 }
 
-int follower_open(struct console *c, const char *group, struct err *err)
+int receiver_open(struct console *c, const char *group, struct err *err)
 {
 	const struct consumer_options options = {
-		.assigned = follower_assigned, .ctx = c, .records_max = BATCH_RECORDS_MAX};
+		.assigned = receiver_assigned, .ctx = c, .records_max = BATCH_RECORDS_MAX};
 	const char *pairs[] = {"allow.auto.create.topics=false", "enable.auto.commit=false",
 			       "auto.offset.reset=earliest", NULL};
 	const struct str topic = str_of(c->topic);
-	struct follower *f = &c->follower;
+	struct receiver *r = &c->receiver;
 	int rc;
 
-	follower_close(c);
+	receiver_close(c);
 	if (group) {
 		pairs[1] = arena_printf(&c->scratch, "group.id=%s", group);
 		pairs[2] = NULL;
 	}
-	rc = session_connect(c, CLIENT_CONSUMER, pairs, &f->connection, err);
+	rc = session_connect(c, CLIENT_CONSUMER, pairs, &r->connection, err);
 	if (rc == 0)
-		rc = consumer_new(&f->consumer, f->connection.client, &options, err);
+		rc = consumer_new(&r->consumer, r->connection.client, &options, err);
 	if (rc == 0 && group)
-		rc = consumer_subscribe(f->consumer, &topic, 1, err);
+		rc = consumer_subscribe(r->consumer, &topic, 1, err);
 	if (rc == 0) {
-		client_expect_topic(f->connection.client, topic);
-		rc = client_refresh_wait(f->connection.client, err);
+		client_expect_topic(r->connection.client, topic);
+		rc = client_refresh_wait(r->connection.client, err);
 	}
 	if (rc < 0) {
-		follower_close(c);
+		receiver_close(c);
 		c->topic = NULL;
 		return rc;
 	}
-	f->group = group;
-	f->is_paging = group != NULL;
-	f->reached_ms = clock_mono_ms();
+	r->group = group;
+	r->is_paging = group != NULL;
+	r->reached_ms = clock_mono_ms();
 	return 0;
 }
 
-void follower_close(struct console *c)
+void receiver_close(struct console *c)
 {
-	struct follower *f = &c->follower;
+	struct receiver *r = &c->receiver;
 	struct err err = {0};
 
 	display_restart(c);
-	if (f->consumer && consumer_close(f->consumer, &err) < 0)
+	if (r->consumer && consumer_close(r->consumer, &err) < 0)
 		console_report(c, &err);
-	else if (f->filtered.count > 0)
+	else if (r->filtered.count > 0)
 		console_say(c, TONE_YELLOW,
 			    "committed %" PRId64 " record%s that the filter left out; "
 			    "reading began at %s",
-			    f->filtered.count, f->filtered.count == 1 ? "" : "s",
-			    skipped_starts_text(&f->filtered, &c->scratch));
-	skipped_fini(&f->filtered);
-	if (f->group)
-		console_say(c, TONE_DIM, "left group %s", f->group);
-	consumer_free(f->consumer);
-	f->consumer = NULL;
-	session_disconnect(c, &f->connection);
-	*f = (struct follower){0};
+			    r->filtered.count, r->filtered.count == 1 ? "" : "s",
+			    skipped_starts_text(&r->filtered, &c->scratch));
+	skipped_fini(&r->filtered);
+	if (r->group)
+		console_say(c, TONE_DIM, "left group %s", r->group);
+	consumer_free(r->consumer);
+	r->consumer = NULL;
+	session_disconnect(c, &r->connection);
+	*r = (struct receiver){0};
 }
 
 /* ---- Positions ---------------------------------------------------------------------------- */
 
 /* Gives all partitions of the topic in c->scratch. Their offsets make consumer_assign() start a
  * new partition at its beginning, and leave the others where they are. */
-static size_t follower_partitions(struct console *c, struct position **out)
+static size_t receiver_partitions(struct console *c, struct position **out)
 {
-	const struct follower *f = &c->follower;
-	const struct client_topic *topic = client_topic(f->connection.client, str_of(c->topic));
+	const struct receiver *r = &c->receiver;
+	const struct client_topic *topic = client_topic(r->connection.client, str_of(c->topic));
 
 	*out = arena_array(&c->scratch, (size_t)topic->partition_count + 1, sizeof(**out));
 	for (int32_t i = 0; i < topic->partition_count; i++)
 		(*out)[i] = (struct position){.topic = str_of(c->topic),
 					      .partition = i,
-					      .offset = i < f->partition_count ? OFFSET_NONE
+					      .offset = i < r->partition_count ? OFFSET_NONE
 									       : OFFSET_BEGINNING,
 					      .leader_epoch = -1};
 	return (size_t)topic->partition_count;
 }
 
-void follower_resume(struct console *c)
+void receiver_resume(struct console *c)
 {
 	struct position *parts;
-	size_t count = follower_partitions(c, &parts);
+	size_t count = receiver_partitions(c, &parts);
 
 	/* This fails for the partitions of other members. */
 	for (size_t i = 0; i < count; i++)
-		(void)!consumer_pause(c->follower.consumer, parts[i].topic, parts[i].partition,
+		(void)!consumer_pause(c->receiver.consumer, parts[i].topic, parts[i].partition,
 				      false);
-	c->follower.is_paused = false;
-	c->follower.reported = (struct err){0};
+	c->receiver.is_paused = false;
+	c->receiver.reported = (struct err){0};
 	display_restart(c);
 }
 
-static void follower_assign(struct console *c, const struct position *parts, size_t count)
+static void receiver_assign(struct console *c, const struct position *parts, size_t count)
 {
-	int rc = consumer_assign(c->follower.consumer, parts, count, NULL);
+	int rc = consumer_assign(c->receiver.consumer, parts, count, NULL);
 
 	assert(rc == 0); /* it is not subscribed */
-	c->follower.partition_count = (int32_t)count;
+	c->receiver.partition_count = (int32_t)count;
 }
 
 /* From `from` to the current end. */
-static void follower_range_init(const struct follower *f, struct range *range, struct place from)
+static void receiver_range_init(const struct receiver *r, struct range *range, struct place from)
 {
-	const char *isolation = client_config_str(f->connection.config, CC_ISOLATION_LEVEL);
+	const char *isolation = client_config_str(r->connection.config, CC_ISOLATION_LEVEL);
 
 	range_init(range, from, (struct place){.kind = PLACE_END}, -1,
 		   strcasecmp(isolation, "read_committed") == 0);
 	range->stops_at_end = true;
 }
 
-static int follower_start_range(struct console *c, struct range *range, struct err *err)
+static int receiver_start_range(struct console *c, struct range *range, struct err *err)
 {
 	struct position *parts;
-	size_t count = follower_partitions(c, &parts);
-	int rc = range_resolve(range, c->follower.connection.client, parts, count, clock_wall_ms(),
+	size_t count = receiver_partitions(c, &parts);
+	int rc = range_resolve(range, c->receiver.connection.client, parts, count, clock_wall_ms(),
 			       err);
 
 	if (rc < 0)
 		return rc;
-	follower_assign(c, parts, count);
-	follower_resume(c);
-	range_defer(range, c->follower.consumer, parts, count);
+	receiver_assign(c, parts, count);
+	receiver_resume(c);
+	range_defer(range, c->receiver.consumer, parts, count);
 	return 0;
 }
 
-static void follower_clamped(void *ctx, const struct position *at, int64_t first,
+static void receiver_clamped(void *ctx, const struct position *at, int64_t first,
 			     int64_t end UNUSED)
 {
 	console_say(ctx, TONE_YELLOW, "partition %d has no offset %" PRId64 ": reading from its %s",
 		    at->partition, at->offset, at->offset < first ? "beginning" : "end");
 }
 
-int follower_seek(struct console *c, struct place place, struct err *err)
+int receiver_seek(struct console *c, struct place place, struct err *err)
 {
 	struct range range;
 	int rc;
 
-	follower_range_init(&c->follower, &range, place);
-	range.missing = follower_clamped;
+	receiver_range_init(&c->receiver, &range, place);
+	range.missing = receiver_clamped;
 	range.ctx = c;
-	rc = follower_start_range(c, &range, err);
+	rc = receiver_start_range(c, &range, err);
 	if (rc == 0)
-		c->follower.is_paging = place.kind != PLACE_END;
+		c->receiver.is_paging = place.kind != PLACE_END;
 	range_fini(&range);
 	return rc;
 }
@@ -192,11 +192,11 @@ static struct record_view batch_view(const struct consumer_batch *batch, size_t 
 				    .record = &batch->records[index]};
 }
 
-static int follower_collect(struct console *c, struct range *range, struct collector *collector,
+static int receiver_collect(struct console *c, struct range *range, struct collector *collector,
 			    struct err *err)
 {
 	struct consumer_batch batch;
-	int rc = consumer_poll(c->follower.consumer, CONSOLE_TICK_MS, &batch, err);
+	int rc = consumer_poll(c->receiver.consumer, CONSOLE_TICK_MS, &batch, err);
 	struct range_part *part = rc > 0 ? range_part(range, batch.topic, batch.partition) : NULL;
 
 	for (size_t i = 0; part && i < batch.count; i++) {
@@ -213,10 +213,10 @@ static int follower_collect(struct console *c, struct range *range, struct colle
 }
 
 /* Continues where the range has ended. */
-static void follower_continue(struct console *c, struct range *range)
+static void receiver_continue(struct console *c, struct range *range)
 {
 	struct position *parts;
-	size_t count = follower_partitions(c, &parts);
+	size_t count = receiver_partitions(c, &parts);
 	bool is_held = false;
 
 	for (size_t i = 0; i < count; i++) {
@@ -226,135 +226,135 @@ static void follower_continue(struct console *c, struct range *range)
 		parts[i].offset = part ? part->tail_offset : OFFSET_END;
 		is_held |= part && part->is_held;
 	}
-	follower_assign(c, parts, count);
-	follower_resume(c);
-	c->follower.is_paging = false;
+	receiver_assign(c, parts, count);
+	receiver_resume(c);
+	c->receiver.is_paging = false;
 	if (is_held)
 		console_say(c, TONE_YELLOW, "an open transaction holds back later records");
 }
 
-int follower_tail(struct console *c, int64_t count, struct err *err)
+int receiver_tail(struct console *c, int64_t count, struct err *err)
 {
 	const struct collector_options options = {.kind = COLLECT_NEWEST,
 						  .records_max = (size_t)MAX(count, (int64_t)1),
 						  .memory_bytes_max = SIZE_MAX};
 	struct collector *collector = collector_new(&options);
-	struct follower *f = &c->follower;
+	struct receiver *r = &c->receiver;
 	struct range range;
 	int rc;
 
-	follower_range_init(f, &range, (struct place){PLACE_BEFORE_END, count});
+	receiver_range_init(r, &range, (struct place){PLACE_BEFORE_END, count});
 	range.is_tail = true;
 	range.patience_ms = TAIL_PATIENCE_MS;
-	rc = follower_start_range(c, &range, err);
-	while (rc == 0 && f->partition_count > 0) {
-		rc = range_step(&range, f->connection.client, f->consumer, err);
+	rc = receiver_start_range(c, &range, err);
+	while (rc == 0 && r->partition_count > 0) {
+		rc = range_step(&range, r->connection.client, r->consumer, err);
 		if (rc == 0)
-			rc = follower_collect(c, &range, collector, err);
+			rc = receiver_collect(c, &range, collector, err);
 	}
 	for (size_t i = 0, found = collector_finish(collector).record_count; i < found; i++)
 		display_record(c, collector_get(collector, i), false);
-	follower_continue(c, &range);
+	receiver_continue(c, &range);
 	range_fini(&range);
 	collector_free(collector);
 	if (rc < 0)
-		f->reported = *err;
+		r->reported = *err;
 	return MIN(rc, 0);
 }
 
 /* ---- New records -------------------------------------------------------------------------- */
 
-static void follower_count(struct console *c, const struct record_view *v, bool is_selected)
+static void receiver_count(struct console *c, const struct record_view *v, bool is_selected)
 {
-	struct follower *f = &c->follower;
+	struct receiver *r = &c->receiver;
 
-	if (!f->group || !client_config_bool(f->connection.config, CC_ENABLE_AUTO_COMMIT))
+	if (!r->group || !client_config_bool(r->connection.config, CC_ENABLE_AUTO_COMMIT))
 		return;
-	skipped_set_start(&f->filtered, v->topic, v->partition, v->record->offset);
-	if (!is_selected && f->filtered.count++ == 0)
+	skipped_set_start(&r->filtered, v->topic, v->partition, v->record->offset);
+	if (!is_selected && r->filtered.count++ == 0)
 		console_say(c, TONE_YELLOW,
 			    "group %s also commits the records that the filter leaves out; "
 			    "\\group leaves it",
-			    f->group);
+			    r->group);
 }
 
-static void follower_show(struct console *c, const struct consumer_batch *batch)
+static void receiver_show(struct console *c, const struct consumer_batch *batch)
 {
-	struct follower *f = &c->follower;
+	struct receiver *r = &c->receiver;
 
 	for (size_t i = 0; i < batch->count; i++) {
 		const struct record_view view = batch_view(batch, i);
 
-		if (f->is_paging && !f->is_paused && display_page_is_full(c->display)) {
+		if (r->is_paging && !r->is_paused && display_page_is_full(c->display)) {
 			console_say(c, TONE_DIM, "Press Enter for more%s.",
-				    f->group ? "" : ", or type \\tail for the newest records");
-			f->is_paused = true;
+				    r->group ? "" : ", or type \\tail for the newest records");
+			r->is_paused = true;
 		}
 
-		int selected = f->is_paused ? 0 : display_record(c, &view, !f->is_paging);
+		int selected = r->is_paused ? 0 : display_record(c, &view, !r->is_paging);
 
 		if (selected < 0) {
 			console_say(c, TONE_DIM, "Press Enter to retry.");
-			f->is_paused = true;
+			r->is_paused = true;
 		}
-		if (f->is_paused) {
-			(void)!consumer_pause(f->consumer, view.topic, view.partition, true);
-			consumer_rewind(f->consumer, view.topic, view.partition,
+		if (r->is_paused) {
+			(void)!consumer_pause(r->consumer, view.topic, view.partition, true);
+			consumer_rewind(r->consumer, view.topic, view.partition,
 					view.record->offset);
 			return;
 		}
-		follower_count(c, &view, selected > 0);
+		receiver_count(c, &view, selected > 0);
 	}
 }
 
-static void follower_check_reachable(struct console *c)
+static void receiver_check_reachable(struct console *c)
 {
-	struct follower *f = &c->follower;
+	struct receiver *r = &c->receiver;
 	struct err why = {0};
 
-	if (consumer_check_reachable(f->consumer, &why) == 0) {
-		if (f->is_unreachable)
+	if (consumer_check_reachable(r->consumer, &why) == 0) {
+		if (r->is_unreachable)
 			console_say(c, TONE_GREEN, "reconnected");
-		f->is_unreachable = false;
-		f->reached_ms = clock_mono_ms();
-	} else if (!f->is_unreachable && clock_mono_ms() - f->reached_ms >= OUTAGE_MS) {
+		r->is_unreachable = false;
+		r->reached_ms = clock_mono_ms();
+	} else if (!r->is_unreachable && clock_mono_ms() - r->reached_ms >= OUTAGE_MS) {
 		console_say(c, TONE_YELLOW, "reconnecting: %s", err_message(&why));
-		f->is_unreachable = true;
+		r->is_unreachable = true;
 	}
 }
 
 /* Follows a change of the partition count, which falls if the topic is recreated. */
-static void follower_reassign(struct console *c)
+static void receiver_reassign(struct console *c)
 {
 	struct position *parts;
-	size_t count = follower_partitions(c, &parts);
+	size_t count = receiver_partitions(c, &parts);
 
-	if (!c->follower.group && count > 0 && count != (size_t)c->follower.partition_count)
-		follower_assign(c, parts, count);
+	if (!c->receiver.group && count > 0 && count != (size_t)c->receiver.partition_count)
+		receiver_assign(c, parts, count);
 }
 
-void follower_step(struct console *c)
+void receiver_step(struct console *c)
 {
-	struct follower *f = &c->follower;
+	struct receiver *r = &c->receiver;
 	struct consumer_batch batch;
 	struct err err = {0};
 	int rc;
 
-	follower_reassign(c);
-	rc = consumer_poll(f->consumer, CONSOLE_TICK_MS, &batch, &err);
-	follower_check_reachable(c);
+	receiver_reassign(c);
+	rc = consumer_poll(r->consumer, CONSOLE_TICK_MS, &batch, &err);
+	receiver_check_reachable(c);
 	if (rc > 0) {
-		follower_show(c, &batch);
+		receiver_show(c, &batch);
 	} else if (rc < 0 && rc != E_INTERRUPTED) {
-		if (rc != f->reported.code || err.kafka_error != f->reported.kafka_error)
+		if (rc != r->reported.code || err.kafka_error != r->reported.kafka_error)
 			console_report(c, &err);
-		f->reported = err;
+		r->reported = err;
 		/* A permanent error would be returned again at once. */
-		client_sleep(f->connection.client, CONSOLE_TICK_MS);
-	} else if (f->is_paging && !f->is_paused && consumer_is_caught_up(f->consumer)) {
-		f->is_paging = f->group != NULL;
+		client_sleep(r->connection.client, CONSOLE_TICK_MS);
+	} else if (r->is_paging && !r->is_paused && consumer_is_caught_up(r->consumer)) {
+		r->is_paging = r->group != NULL;
 		display_restart(c);
 	}
-	if (!f->is_paging)
+	if (!r->is_paging)
 		display_tick(c);
 }
