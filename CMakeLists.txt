@@ -117,9 +117,14 @@ kavka_folder(client lib/client kavka_net kavka_output library::libpcre2-8)
 
 # ---- lib: what several commands share --------------------------------------------------------
 kavka_folder(schema lib/schema kavka_http)
-kavka_folder(format lib/format kavka_client kavka_schema)
+kavka_folder(format lib/format kavka_schema)
+kavka_folder(generator lib/generator kavka_schema)
+kavka_folder(jq lib/jq kavka_schema)
+kavka_folder(selector lib/selector kavka_format kavka_jq)
+kavka_folder(pattern lib/pattern kavka_base)
+kavka_folder(range lib/range kavka_client)
 kavka_folder(cluster lib/cluster kavka_client)
-kavka_folder(spec lib/spec kavka_cluster kavka_format)
+kavka_folder(spec lib/spec kavka_cluster kavka_pattern)
 kavka_folder(monitor lib/monitor kavka_cluster kavka_output)
 kavka_folder(transfer lib/transfer kavka_cluster)
 kavka_folder(backup lib/backup kavka_object)
@@ -155,7 +160,8 @@ kavka_folder(broker_zookeeper broker/zookeeper kavka_broker_metadata kavka_net)
 kavka_folder(broker_server broker/server kavka_broker_exporter kavka_broker_zookeeper)
 
 # ---- cmd/cli: the command framework ----------------------------------------------------------
-kavka_folder(cli cmd/cli kavka_cluster kavka_format kavka_tiered kavka_broker_zookeeper)
+kavka_folder(cli cmd/cli kavka_cluster kavka_generator kavka_pattern kavka_range kavka_selector
+	kavka_tiered kavka_broker_zookeeper)
 add_custom_target(commit BYPRODUCTS ${CMAKE_BINARY_DIR}/generated/commit.h
 	COMMAND ${CMAKE_COMMAND} -DOUTPUT=${CMAKE_BINARY_DIR}/generated/commit.h
 		-P ${CMAKE_SOURCE_DIR}/cmake/commit.cmake VERBATIM)

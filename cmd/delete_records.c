@@ -13,7 +13,7 @@
 #include "base/text_file.h"
 #include "client/admin.h"
 #include "client/admin_configs.h"
-#include "format/bounds.h"
+#include "range/bounds.h"
 #include "client/partition_index.h"
 #include "json/load.h"
 #include "output/json_out.h"

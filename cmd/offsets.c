@@ -8,11 +8,11 @@
 #include "base/mem.h"
 #include "base/units.h"
 #include "client/admin.h"
-#include "format/bounds.h"
-#include "format/filter.h"
-#include "format/place.h"
 #include "output/json_out.h"
 #include "output/print.h"
+#include "pattern/filter.h"
+#include "range/bounds.h"
+#include "range/place.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -14,8 +14,8 @@
 #include "client/admin_configs.h"
 #include "client/partition_index.h"
 #include "config/config.h"
-#include "format/filter.h"
 #include "output/print.h"
+#include "pattern/filter.h"
 #include "wire/batch.h"
 
 #include <inttypes.h>

@@ -24,10 +24,11 @@ function(kavka_tests pattern)
 	endforeach()
 endfunction()
 
-foreach(folder base wire client cluster output schema format spec monitor transfer lab
-	http json object tiered)
+foreach(folder base wire client cluster output schema generator selector pattern range spec
+	monitor transfer lab http json object tiered)
 	kavka_tests(tests/unit/lib/${folder}/test_*.c kavka_${folder})
 endforeach()
+kavka_tests(tests/unit/lib/format/test_*.c kavka_selector kavka_pattern)
 target_link_options(unit_lib_base_test_subprocess PRIVATE LINKER:--wrap=syscall,--wrap=prctl)
 foreach(call access socket accept4 pipe2 memfd_create getentropy fcntl sendfile preadv2)
 	target_link_options(unit_lib_base_test_os PRIVATE LINKER:--wrap=${call})

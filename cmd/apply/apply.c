@@ -7,8 +7,8 @@
 #include "cmd/cli/risks.h"
 
 #include "client/guard.h"
-#include "format/filter.h"
 #include "output/print.h"
+#include "pattern/filter.h"
 
 #include <stdlib.h>
 

@@ -3,8 +3,8 @@
 #include "cmd/cli/connect.h"
 #include "cmd/cli/output.h"
 
-#include "format/filter.h"
 #include "output/print.h"
+#include "pattern/filter.h"
 
 #include <stdio.h>
 

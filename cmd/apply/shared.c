@@ -1,9 +1,9 @@
 #include "cmd/apply/apply_int.h"
 
 #include "base/text_list.h"
-#include "format/topic_selection.h"
 #include "output/json_out.h"
 #include "output/print.h"
+#include "pattern/topic_selection.h"
 
 static const char *selection_join(const struct opt_list *list, struct arena *arena)
 {

@@ -11,7 +11,7 @@
 #include "backup/bucket.h"
 #include "cmd/backup/state.h"
 #include "backup/store.h"
-#include "format/topic_selection.h"
+#include "pattern/topic_selection.h"
 #include "spec/spec.h"
 #include "transfer/transfer.h"
 

@@ -14,8 +14,8 @@
 #include "base/units.h"
 #include "client/guard.h"
 #include "client/rights.h"
-#include "format/place.h"
 #include "output/print.h"
+#include "range/place.h"
 #include "spec/protect.h"
 #include "wire/crc32c.h"
 

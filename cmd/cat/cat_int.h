@@ -7,7 +7,7 @@
 #include "cmd/cli/output.h"
 
 #include "backup/store.h"
-#include "format/place.h"
+#include "range/place.h"
 #include "tiered/tiered.h"
 #include "wire/segment_file.h"
 
@@ -114,7 +114,7 @@ struct cat_read {
 	bool is_done;
 };
 
-/* Applies --offset and --until to a log. Times are compared while reading; see format/bounds.h. */
+/* Applies --offset and --until to a log. Times are compared while reading; see range/bounds.h. */
 void cat_read_bound(struct cat_read *r, int64_t log_start, int64_t log_end);
 /* Prints the error of a part that is left out, and keeps it in c->problem. */
 void cat_report(struct cat *c, const struct err *err);

@@ -20,7 +20,7 @@
 #include "cmd/cli/selection_opts.h"
 
 #include "format/formatter.h"
-#include "format/selector.h"
+#include "selector/selector.h"
 
 struct decoding_options {
 	const struct cluster_args *cluster; /* whose settings may name a registry */

@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "base/text_list.h"
 #include "client/positions.h"
-#include "format/partition_key.h"
+#include "range/partition_key.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "base/units.h"
-#include "format/bounds.h"
+#include "range/bounds.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -13,7 +13,7 @@ struct zoneless {
 	const char *advice;         /* with the spellings of both readings */
 };
 
-/* Whether `text`, which is a place (format/place.h) or NULL, is a time without a zone whose local
+/* Whether `text`, which is a place (range/place.h) or NULL, is a time without a zone whose local
  * reading differs from UTC. If so, fills `out`, with its text in the arena. */
 bool zoneless_parse(struct arena *a, const char *text, struct zoneless *out);
 

@@ -6,9 +6,9 @@
 #include "base/mem.h"
 #include "client/admin.h"
 #include "client/guard.h"
-#include "format/filter.h"
 #include "output/json_out.h"
 #include "output/print.h"
+#include "pattern/filter.h"
 
 #include <errno.h>
 #include <string.h>

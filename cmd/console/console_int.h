@@ -21,8 +21,8 @@
 #include "cmd/cli/signals.h"
 #include "cmd/cli/skipped.h"
 
-#include "format/place.h"
 #include "output/tone.h"
+#include "range/place.h"
 
 /* The interval of checks that no event triggers: outages, new partitions, omitted records. */
 #define CONSOLE_TICK_MS 250

@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/text_list.h"
 #include "format/collector.h"
-#include "format/range.h"
+#include "range/range.h"
 
 #include <inttypes.h>
 #include <strings.h>

@@ -18,8 +18,8 @@
 #include "client/consumer.h"
 #include "client/key_partition.h"
 #include "format/collector.h"
-#include "format/place.h"
-#include "format/range.h"
+#include "range/place.h"
+#include "range/range.h"
 
 extern const struct command cmd_share_consumer;
 

@@ -2,8 +2,8 @@
 
 #include "client/open_txn.h"
 #include "client/peek.h"
-#include "format/bounds.h"
 #include "output/print.h"
+#include "range/bounds.h"
 
 #include <inttypes.h>
 

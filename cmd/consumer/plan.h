@@ -6,7 +6,7 @@
 #include "cmd/cli/command.h"
 
 #include "client/config.h"
-#include "format/place.h"
+#include "range/place.h"
 
 struct consumer_args;
 

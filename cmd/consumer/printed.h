@@ -5,7 +5,7 @@
 #ifndef KAVKA_CMD_CONSUMER_PRINTED_H
 #define KAVKA_CMD_CONSUMER_PRINTED_H
 
-#include "format/partition_key.h"
+#include "range/partition_key.h"
 
 struct printed_part {
 	struct partition_key key;

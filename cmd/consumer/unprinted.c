@@ -1,7 +1,7 @@
 #include "cmd/consumer/unprinted.h"
 
 #include "client/admin_group.h"
-#include "format/bounds.h"
+#include "range/bounds.h"
 
 #include <inttypes.h>
 

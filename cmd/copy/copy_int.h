@@ -17,8 +17,8 @@
 #include "cmd/copy/copying.h"
 
 #include "client/peek.h"
-#include "format/grep.h"
 #include "format/json_record.h"
+#include "selector/grep.h"
 #include "transfer/continuity.h"
 #include "transfer/dead_letter.h"
 #include "transfer/planner.h"

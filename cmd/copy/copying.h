@@ -14,10 +14,10 @@
 #define KAVKA_CMD_COPY_COPYING_H
 
 #include "client/client.h"
-#include "format/filter.h"
 #include "format/formatter.h"
-#include "format/place.h"
-#include "format/selector.h"
+#include "pattern/filter.h"
+#include "range/place.h"
+#include "selector/selector.h"
 
 struct copying;
 

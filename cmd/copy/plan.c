@@ -9,9 +9,9 @@
 #include "base/mem.h"
 #include "client/admin.h"
 #include "transfer/continuity.h"
-#include "format/filter.h"
+#include "pattern/filter.h"
 #include "client/open_txn.h"
-#include "format/bounds.h"
+#include "range/bounds.h"
 #include "transfer/transfer.h"
 
 #include <inttypes.h>

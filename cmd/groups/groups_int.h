@@ -12,7 +12,7 @@
 #include "client/admin_group.h"
 #include "client/partition_index.h"
 #include "client/peek.h"
-#include "format/place.h"
+#include "range/place.h"
 
 struct groups_args {
 	struct cluster_args cluster;

@@ -9,8 +9,8 @@
 #include "base/units.h"
 #include "client/admin.h"
 #include "client/partition_index.h"
-#include "format/bounds.h"
 #include "output/print.h"
+#include "range/bounds.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
 #include "cmd/lab/lesson_int.h"
 
 #include "base/memory_file.h"
-#include "format/jq_program.h"
 #include "output/print.h"
+#include "selector/jq_program.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "base/say.h"
-#include "format/generator.h"
+#include "generator/generator.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -14,7 +14,7 @@
 #include "cmd/cli/progress.h"
 #include "cmd/cli/signals.h"
 
-#include "format/topic_selection.h"
+#include "pattern/topic_selection.h"
 #include "spec/spec.h"
 #include "transfer/target_facts.h"
 #include "transfer/verify.h"

@@ -2,7 +2,7 @@
 #ifndef KAVKA_CMD_PRODUCER_GENERATING_H
 #define KAVKA_CMD_PRODUCER_GENERATING_H
 
-#include "format/generator.h"
+#include "generator/generator.h"
 
 struct producing;
 

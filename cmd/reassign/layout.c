@@ -2,7 +2,7 @@
 
 #include "client/admin.h"
 #include "client/rights.h"
-#include "format/filter.h"
+#include "pattern/filter.h"
 
 #include <stdlib.h>
 

@@ -11,8 +11,8 @@
 #include "base/clock.h"
 #include "client/consumer.h"
 #include "client/open_txn.h"
-#include "format/bounds.h"
 #include "output/print.h"
+#include "range/bounds.h"
 #include "wire/errors.h"
 
 #include <string.h>

@@ -8,8 +8,8 @@
 #include "client/admin.h"
 #include "client/admin_alter.h"
 #include "client/topics.h"
-#include "format/filter.h"
 #include "output/print.h"
+#include "pattern/filter.h"
 
 #include <ctype.h>
 #include <stdio.h>

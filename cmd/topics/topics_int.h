@@ -11,8 +11,8 @@
 #include "client/admin_batch.h"
 #include "client/partition_index.h"
 #include "cluster/partition_state.h"
-#include "format/place.h"
 #include "monitor/tiers.h"
+#include "range/place.h"
 
 #include <stdbool.h>
 

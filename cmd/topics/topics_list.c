@@ -4,10 +4,10 @@
 #include "base/mem.h"
 #include "base/uuid.h"
 #include "client/partition_index.h"
-#include "format/filter.h"
 #include "output/json_out.h"
 #include "output/print.h"
 #include "output/size_text.h"
+#include "pattern/filter.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

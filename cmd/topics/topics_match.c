@@ -6,8 +6,8 @@
 #include "client/admin.h"
 #include "client/guard.h"
 #include "client/partition_index.h"
-#include "format/filter.h"
 #include "output/print.h"
+#include "pattern/filter.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

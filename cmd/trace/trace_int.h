@@ -21,8 +21,8 @@
 #include "base/libuv.h"
 #include "base/list.h"
 #include "base/map.h"
-#include "format/filter.h"
 #include "net/proxy.h"
+#include "pattern/filter.h"
 #include "wire/api.h"
 #include "wire/scan.h"
 

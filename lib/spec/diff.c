@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "base/near.h"
-#include "format/filter.h"
+#include "pattern/filter.h"
 
 #include <errno.h>
 #include <strings.h>

@@ -5,7 +5,7 @@
 #include "base/text_list.h"
 #include "base/units.h"
 #include "client/acls.h"
-#include "format/filter.h"
+#include "pattern/filter.h"
 
 #include <math.h>
 #include <stdarg.h>

@@ -3,7 +3,7 @@
 #include "spec/parse.h"
 
 #include "base/near.h"
-#include "format/filter.h"
+#include "pattern/filter.h"
 
 #include <strings.h>
 

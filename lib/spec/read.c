@@ -4,7 +4,7 @@
 #include "client/acls.h"
 #include "client/admin.h"
 #include "client/rights.h"
-#include "format/filter.h"
+#include "pattern/filter.h"
 
 /* A topic name that only a wildcard ACL matches. */
 #define READ_PROBE_TOPIC "_kavka-visibility-check"

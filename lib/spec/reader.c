@@ -6,7 +6,7 @@
 #include "client/admin_configs.h"
 #include "client/rights.h"
 #include "cluster/partition_state.h"
-#include "format/filter.h"
+#include "pattern/filter.h"
 
 #define METADATA_VERSION_MIN 4 /* has AllowAutoTopicCreation */
 

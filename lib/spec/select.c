@@ -2,7 +2,7 @@
 #include "spec/spec_int.h"
 
 #include "base/mem.h"
-#include "format/filter.h"
+#include "pattern/filter.h"
 
 #include <stdlib.h>
 

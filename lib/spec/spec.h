@@ -148,7 +148,7 @@ struct str *spec_topic_names(const struct spec *spec, const struct spec *other, 
 const char *spec_quote_names(const struct spec *spec, const struct spec *other, const char *pattern,
 			     struct arena *arena);
 
-/* Drops the other sections. With a `topic_pattern` (format/filter.h), keeps only the matching
+/* Drops the other sections. With a `topic_pattern` (pattern/filter.h), keeps only the matching
  * topics and the topic ACLs that apply to them; to prune, pass the pattern to spec_plan() too.
  * Every Deny that overlaps a kept Allow is kept. E_USAGE: a bad pattern. */
 MUST_USE int spec_select(struct spec *spec, unsigned sections, const char *topic_pattern,

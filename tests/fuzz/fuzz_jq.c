@@ -1,6 +1,6 @@
 /* Foreign bytes as a record: what the fast path of --jq decides, libjq decides the same way. As a
  * program, they are parsed without a fault. */
-#include "../unit/lib/format/jq_compare.h"
+#include "../unit/lib/selector/jq_compare.h"
 #include "base/mem.h"
 
 #include <stdlib.h>

@@ -11,7 +11,7 @@
 #include "cmd/connect/connector.h"
 #include "cmd/connect/convert/avro.h"
 #include "cmd/connect/datagen/quickstart.h"
-#include "format/generator.h"
+#include "generator/generator.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -5,7 +5,7 @@
 /* NOLINTNEXTLINE(bugprone-suspicious-include) */
 #include "cmd/delete_records.c"
 /* NOLINTNEXTLINE(bugprone-suspicious-include) */
-#include "format/bounds.c"
+#include "range/bounds.c"
 
 #define OFFLINE_PARTITION 1
 

@@ -4,11 +4,11 @@
 #include "unit/lib/output/capture.h"
 
 #include "format/formatter.h"
-#include "format/grep.h"
 #include "format/table_format.h"
 #include "format/template.h"
 #include "output/print.h"
 #include "output/text_width.h"
+#include "selector/grep.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,11 +3,11 @@
 
 #include "unit/lib/output/capture.h"
 
-#include "format/filter.h"
 #include "format/formatter.h"
 #include "format/line_reader.h"
 #include "format/record_reader.h"
 #include "output/number_text.h"
+#include "pattern/filter.h"
 
 #include "base/mem.h"
 

@@ -1,0 +1,21 @@
+/* Checks a jq program against the schemas of its input. jq orders values of different types instead
+ * of failing, and gives null for a missing field, so such mistakes select the wrong records without
+ * an error: in Avro's JSON an optional 1 is {"int":1}, which is greater than any number.
+ *
+ * The check evaluates the tree of jq_syntax.h on shapes instead of values. It is silent where a
+ * shape is unknown, as after most functions. */
+#ifndef KAVKA_JQ_JQ_SCHEMA_H
+#define KAVKA_JQ_JQ_SCHEMA_H
+
+#include "schema/decoded.h"
+
+struct jq_schema;
+
+/* Borrows `program`, which libjq must have accepted. */
+struct jq_schema *jq_schema_new(const char *program, void (*warn)(const char *text));
+void jq_schema_free(struct jq_schema *check); /* NULL is fine */
+
+/* Calls `warn` at most once for each place in the program. Cheap for a schema that it has seen. */
+void jq_schema_check(struct jq_schema *check, const struct decoded_shape *input);
+
+#endif

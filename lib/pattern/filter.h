@@ -1,0 +1,48 @@
+/* A topic filter in the syntax of Apache's tools: a comma-separated list of Java regular
+ * expressions that must match the whole name. White space and enclosing quotes are removed. */
+#ifndef KAVKA_PATTERN_FILTER_H
+#define KAVKA_PATTERN_FILTER_H
+
+#include "base/arena.h"
+#include "base/buf.h"
+#include "base/err.h"
+
+#include <stdbool.h>
+
+struct filter;
+
+/* Gives a filter, or NULL with E_INVALID in `err`. filter_free(NULL) is fine. */
+struct filter *filter_new(const char *text, struct err *err);
+void filter_free(struct filter *f);
+bool filter_matches(const struct filter *f, struct str name);
+/* The whole list as one regular expression, without anchors. */
+const char *filter_regex(const struct filter *f);
+/* The only name that this filter can match, or NULL if all topics must be listed to apply it. */
+const char *filter_literal(const struct filter *f);
+
+/* For commands that alter the matching topics: escapes periods in those items of the list that are
+ * valid topic names. A single period between two name characters is always escaped, so "pay.eu"
+ * does not match "pay-eu". Other periods, as in "web..", are escaped only if one of `topics` has
+ * that name. */
+const char *filter_quote_names(struct arena *arena, const char *text, const struct str *topics,
+			       size_t topic_count);
+/* For commands that can lose data: escapes every period in those items, because "orders." may be
+ * "orders.$suffix" with an empty variable. */
+const char *filter_quote_all_names(struct arena *arena, const char *text);
+/* Whether an item of the list is this name, rather than a pattern that matches it. */
+bool filter_lists_name(const char *text, struct str name);
+/* `used` is the filter of the quoted `text`. If an item names none of `topics`, but as a pattern
+ * matches one that `used` does not, returns a warning with the pattern's spelling. Else NULL. */
+const char *filter_literal_warning(struct arena *arena, const char *text, const struct filter *used,
+				   const struct str *topics, size_t topic_count);
+/* Whether a valid topic name has a period that filter_quote_names() does not always escape. */
+bool filter_has_wildcard(const char *name);
+
+bool filter_is_internal(struct str name);
+/* Tiered storage's index describes only its own cluster, but Kafka does not mark it as internal. */
+bool filter_is_remote_metadata(struct str name);
+/* Internal in the wider sense: the topic holds the state of brokers, transfers or a class, or has
+ * the default name for that of a schema registry or of Connect. */
+bool filter_is_reserved(struct str name);
+
+#endif

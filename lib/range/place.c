@@ -1,0 +1,169 @@
+#include "range/place.h"
+
+#include "base/mem.h"
+#include "base/order.h"
+#include "base/units.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#define PLACE_PARTITIONS_MAX 200000 /* of one list: as many as a cluster may have */
+
+static const struct {
+	const char *word;
+	enum place_kind kind;
+} place_words[] = {
+	{"beginning", PLACE_BEGINNING},
+	{"earliest", PLACE_BEGINNING},
+	{"oldest", PLACE_BEGINNING},
+	{"start", PLACE_BEGINNING},
+	{"end", PLACE_END},
+	{"latest", PLACE_END},
+	{"newest", PLACE_END},
+	{"stored", PLACE_STORED},
+	{"committed", PLACE_STORED},
+};
+
+/* All of `text` is a number >= 0. */
+static bool place_number(const char *text, int64_t *out)
+{
+	char *end;
+
+	if (!isdigit((unsigned char)*text))
+		return false;
+	errno = 0;
+	*out = strtoll(text, &end, 10);
+	return *end == '\0' && errno == 0;
+}
+
+int place_parse_time(const char *text, int64_t now_ms, int64_t *time_ms, struct err *err)
+{
+	int64_t age_ms;
+
+	text += *text == '@';
+	if (!isdigit((unsigned char)*text) || place_number(text, &age_ms) ||
+	    duration_parse(text, &age_ms, NULL) < 0)
+		return time_parse(text, now_ms, time_ms, err);
+	*time_ms = now_ms - age_ms;
+	return 0;
+}
+
+int place_parse_since(const char *text, int64_t now_ms, struct place *out, struct err *err)
+{
+	int64_t time_ms = 0;
+	int rc = place_parse_time(text, now_ms, &time_ms, err);
+
+	/* Negative times have special meanings in ListOffsets. */
+	*out = (struct place){PLACE_TIME, MAX(time_ms, (int64_t)0)};
+	return rc;
+}
+
+int place_parse(const char *text, int64_t now_ms, struct place *out, struct err *err)
+{
+	const char *at = *text == 's' || *text == 'e' ? text + 1 : text;
+
+	*out = (struct place){0};
+	for (unsigned i = 0; i < ARRAY_LEN(place_words); i++) {
+		if (strcasecmp(text, place_words[i].word) == 0) {
+			out->kind = place_words[i].kind;
+			return 0;
+		}
+	}
+	if (*at == '@') {
+		int rc = place_parse_since(at, now_ms, out, err);
+
+		if (*text == 'e')
+			out->kind = PLACE_STOP_TIME;
+		return rc;
+	}
+
+	struct place time;
+
+	if (place_number(text, &out->value))
+		out->kind = PLACE_OFFSET;
+	else if ((*text == '-' || *text == '+') && place_number(text + 1, &out->value))
+		out->kind = *text == '-' ? PLACE_BEFORE_END : PLACE_AFTER_BEGINNING;
+	else if (place_parse_since(text, now_ms, &time, NULL) == 0)
+		*out = time;
+	else
+		return err_set(err, E_INVALID,
+			       "invalid offset '%s': expected beginning, end, stored, an offset, "
+			       "-N (before the end), +N (after the beginning) or @TIME",
+			       text);
+	return 0;
+}
+
+int64_t place_offset(struct place place, int64_t log_start, int64_t log_end, int64_t otherwise)
+{
+	switch (place.kind) {
+	case PLACE_BEGINNING: return log_start;
+	case PLACE_END: return log_end;
+	case PLACE_OFFSET: return place.value;
+	case PLACE_BEFORE_END: return MAX(log_end - place.value, log_start);
+	case PLACE_AFTER_BEGINNING: return MIN(log_start, INT64_MAX - place.value) + place.value;
+	default: return otherwise;
+	}
+}
+
+const char *place_explain_empty(struct place from, struct place until, int64_t now_ms)
+{
+	bool is_absolute = until.kind == PLACE_OFFSET || until.kind == PLACE_AFTER_BEGINNING;
+	bool may_wait = is_absolute || (until.kind == PLACE_TIME && until.value > now_ms);
+	bool starts_at_end =
+		from.kind == PLACE_END || (from.kind == PLACE_BEFORE_END && from.value == 0);
+	bool is_ordered = until.kind == PLACE_BEFORE_END ? from.value > until.value
+							 : from.value < until.value;
+
+	if (until.kind == PLACE_NONE)
+		return NULL;
+	if (starts_at_end && !may_wait)
+		return "the range is empty: it starts at the end; give an earlier --offset";
+	if (until.kind == PLACE_BEGINNING || (is_absolute && until.value == 0) ||
+	    (from.kind == until.kind && !is_ordered))
+		return "the range is empty: --until is exclusive, and must lie after --offset";
+	return NULL;
+}
+
+int place_parse_partitions(const char *text, int32_t **out, size_t *count, struct err *err)
+{
+	size_t cap = 0, unique = 0;
+	const char *p = text;
+
+	*out = NULL;
+	*count = 0;
+	for (;;) {
+		char *end;
+		long first, last;
+
+		errno = 0;
+		first = last = isdigit((unsigned char)*p) ? strtol(p, &end, 10) : -1;
+		if (first >= 0 && *end == '-')
+			last = isdigit((unsigned char)end[1]) ? strtol(end + 1, &end, 10) : -1;
+		if (first < 0 || last < first || last > INT32_MAX || errno ||
+		    (*end != ',' && *end != '\0') ||
+		    (size_t)(last - first) >= PLACE_PARTITIONS_MAX - *count) {
+			free(*out);
+			*out = NULL;
+			return err_set(
+				err, E_INVALID,
+				"invalid partition list '%s': expected a list such as 3 or 0,2-4",
+				text);
+		}
+		for (long i = first; i <= last; i++) {
+			*out = grow_array(*out, *count, &cap, sizeof(**out));
+			(*out)[(*count)++] = (int32_t)i;
+		}
+		if (*end == '\0')
+			break;
+		p = end + 1;
+	}
+	qsort(*out, *count, sizeof(**out), int32_order);
+	for (size_t i = 0; i < *count; i++)
+		if (unique == 0 || (*out)[i] != (*out)[unique - 1])
+			(*out)[unique++] = (*out)[i];
+	*count = unique;
+	return 0;
+}

@@ -1,0 +1,58 @@
+/* Places in a partition as users name them, in the forms of kcat, kaf and rpk:
+ *
+ *	beginning earliest oldest start		the oldest record
+ *	end latest newest			behind the newest
+ *	stored committed			where the group is
+ *	42	-10	+10			an offset; so many before the end, behind the
+ *beginning
+ *	@TIME s@TIME				the first record of that time or a later one
+ *	e@TIME					where to stop (in --offset, as kcat has it)
+ *
+ * TIME: as time_parse() of base/units.h takes it, or a duration such as 1h, which counts back from
+ * now. Only a number of milliseconds needs the @. */
+#ifndef KAVKA_RANGE_PLACE_H
+#define KAVKA_RANGE_PLACE_H
+
+#include "base/err.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum place_kind {
+	PLACE_NONE, /* nothing was said */
+	PLACE_BEGINNING,
+	PLACE_END,
+	PLACE_STORED,
+	PLACE_OFFSET,          /* value: >= 0 */
+	PLACE_BEFORE_END,      /* value: so many records, as offsets count them */
+	PLACE_AFTER_BEGINNING, /* the same */
+	PLACE_TIME,            /* value: milliseconds, >= 0 */
+	PLACE_STOP_TIME,       /* e@: the same */
+};
+
+struct place {
+	enum place_kind kind;
+	int64_t value;
+};
+
+/* 0 or E_INVALID with what is wrong; `now_ms` is what "now" means. */
+MUST_USE int place_parse(const char *text, int64_t now_ms, struct place *out, struct err *err);
+
+/* Parses TIME or @TIME, for options in which a number is a timestamp. 0 or E_INVALID. */
+MUST_USE int place_parse_time(const char *text, int64_t now_ms, int64_t *time_ms, struct err *err);
+/* The same as a PLACE_TIME. */
+MUST_USE int place_parse_since(const char *text, int64_t now_ms, struct place *out,
+			       struct err *err);
+
+/* The offset of a place in a log with the offsets [log_start, log_end). N and +N may lie outside
+ * the log. `otherwise` for the kinds that the log's extent does not determine. */
+int64_t place_offset(struct place place, int64_t log_start, int64_t log_end, int64_t otherwise);
+
+/* A note for the user if the range is empty in every log; else NULL. */
+const char *place_explain_empty(struct place from, struct place until, int64_t now_ms);
+
+/* "0", "0,2-4": sorted, each once. Gives *out (free()). 0 or E_INVALID. */
+MUST_USE int place_parse_partitions(const char *text, int32_t **out, size_t *count,
+				    struct err *err);
+
+#endif

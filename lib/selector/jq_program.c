@@ -1,0 +1,512 @@
+#include "selector/jq_program.h"
+
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/say.h"
+#include "base/utf8.h"
+#include "jq/jq_fast.h"
+#include "jq/jq_rounding.h"
+#include "jq/jq_schema.h"
+#include "jq/jq_value.h"
+#include "output/print.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <sys/time.h>
+
+#define SAY_PLACE "jq"
+#define TICKS_PER_S 20
+
+extern char **environ;
+
+/* Precedes the expression, on a line of its own. There is no further input to read, and in jq 1.6
+ * input_line_number would abort the process. As it comes first, `import` and `include` do not
+ * parse. */
+static const char jq_prelude[] =
+	"def input: error(\"an expression sees one record at a time\"); def inputs: input; "
+	"def input_line_number: input; def input_filename: null; "
+	". as [$__value, $key, $headers, $all_headers, $topic, $partition, $offset, $timestamp] | "
+	"$__value |\n";
+
+/* Shadows the builtins that read the environment or a file. */
+static const char jq_sandbox_prelude[] =
+	"def env: {}; def modulemeta: error(\"modules are not available\"); {} as $ENV | ";
+
+enum jq_stop { STOP_NONE, STOP_INTERRUPTED, STOP_CPU, STOP_MEMORY };
+
+struct jq_program {
+	struct jq_options options;
+	jq_state *state;
+	struct jq_fast *fast;         /* NULL: libjq evaluates every record */
+	struct jq_rounding *rounding; /* NULL once it was reported */
+	bool uses_key, uses_headers;  /* may the expression refer to them? */
+	struct jq_schema *schema_check;
+	struct jq_values values;
+	struct sigaction old_action;
+
+	/* of the current record */
+	struct arena arena;
+	struct out text;
+	size_t result_bytes;
+	struct record_view *results;
+	size_t result_count, result_cap;
+	bool has_passed; /* one of the results is the record itself */
+
+	/* shared with the signal handler */
+	volatile sig_atomic_t is_running, tick_count, stop;
+	long first_rss_kib;
+};
+
+static struct jq_program *volatile jq_watched;
+
+/* ---- The watchdog ------------------------------------------------------------------------- */
+
+/* jq_halt() only sets fields, which the interpreter tests before each instruction. */
+static void jq_program_tick(int number)
+{
+	struct jq_program *p = jq_watched;
+	struct rusage usage = {0};
+
+	(void)number;
+	if (!p || !p->is_running || libjq.jq_halted(p->state))
+		return;
+	getrusage(RUSAGE_SELF, &usage);
+	if (p->tick_count++ == 0)
+		p->first_rss_kib = usage.ru_maxrss;
+	if (p->options.is_interrupted && p->options.is_interrupted())
+		p->stop = STOP_INTERRUPTED;
+	else if (p->tick_count > JQ_CPU_S_MAX * TICKS_PER_S)
+		p->stop = STOP_CPU;
+	else if ((usage.ru_maxrss - p->first_rss_kib) / 1024 > JQ_MEMORY_MIB_MAX)
+		p->stop = STOP_MEMORY;
+	if (p->stop != STOP_NONE)
+		libjq.jq_halt(p->state, libjq.jv_invalid(), libjq.jv_invalid());
+}
+
+static void jq_program_watch(struct jq_program *p)
+{
+	const struct sigaction action = {.sa_handler = jq_program_tick, .sa_flags = SA_RESTART};
+	const struct timeval tick = {.tv_usec = 1000000 / TICKS_PER_S};
+
+	assert(!jq_watched);
+	jq_watched = p;
+	sigaction(SIGVTALRM, &action, &p->old_action);
+	setitimer(ITIMER_VIRTUAL, &(struct itimerval){tick, tick}, NULL);
+}
+
+/* ---- Compiling ---------------------------------------------------------------------------- */
+
+/* Takes `message`, which may be any value. */
+static int jq_program_error(jv message, int code, const char *what, struct err *err)
+{
+	if (libjq.jv_get_kind(message) != JV_KIND_STRING)
+		message = libjq.jv_dump_string(message, 0);
+	err_set(err, code, "%s: %s", what, libjq.jv_string_value(message));
+	libjq.jv_free(message);
+	return code;
+}
+
+/* Keeps the first message, without the position, which would count the prelude. */
+static void jq_program_compile_failed(void *ctx, jv message)
+{
+	static const char prefix[] = "jq: error: ";
+	struct err *err = ctx;
+
+	if (err->code == 0 && libjq.jv_get_kind(message) == JV_KIND_STRING) {
+		const char *text = libjq.jv_string_value(message), *end;
+
+		if (strncmp(text, prefix, strlen(prefix)) == 0)
+			text += strlen(prefix);
+		end = strstr(text, " at <top-level>");
+		err_set(err, E_USAGE, "%.*s",
+			(int)(end ? (size_t)(end - text) : strcspn(text, "\n")), text);
+	}
+	libjq.jv_free(message);
+}
+
+static void jq_program_debug(void *ctx, jv value)
+{
+	jv text = libjq.jv_dump_string(value, 0);
+
+	(void)ctx;
+	print_error("[\"DEBUG:\",%s]\n", libjq.jv_string_value(text));
+	libjq.jv_free(text);
+}
+
+static void jq_program_warn(const char *text)
+{
+	say_warn("--jq %s", text);
+}
+
+static bool jq_program_compile(struct jq_program *p)
+{
+	/* libjq includes ~/.jq. Without HOME, jq 1.8 would find it through the user database. */
+	static char home[] = "HOME=/dev/null", *sandbox_environ[] = {home, NULL};
+	const char *text = arena_printf(&p->arena, "%s%s", jq_prelude, p->options.expression);
+	char **own_environ = environ;
+	bool is_compiled;
+
+	if (!getenv(JQ_SANDBOX_VARIABLE))
+		return libjq.jq_compile(p->state, text);
+	text = arena_printf(&p->arena, "%s%s", jq_sandbox_prelude, text);
+	environ = sandbox_environ;
+	is_compiled = libjq.jq_compile(p->state, text);
+	environ = own_environ;
+	return is_compiled;
+}
+
+int jq_program_new(struct jq_program **out, const struct jq_options *options, struct err *err)
+{
+	const char *expression = options->expression;
+	struct jq_program *p;
+	struct err why = {0};
+	bool is_compiled;
+	int rc = jq_library_load(err);
+
+	if (rc < 0)
+		return err_add(err, rc, "--jq");
+	p = xcalloc(1, sizeof(*p));
+	p->options = *options;
+	p->uses_key = strstr(expression, "key") != NULL;
+	p->uses_headers = strstr(expression, "headers") != NULL;
+	p->values.wants_exact = options->is_stored;
+	p->values.keeps_escapes = options->serde != NULL;
+	arena_init(&p->arena);
+	out_init(&p->text, BATCH_DECOMPRESSED_BYTES_MAX);
+	p->state = libjq.jq_init();
+	assert(p->state);
+	/* libjq asserts that these are set when it looks for a module. */
+	libjq.jq_set_attr(p->state, jq_value_of_text(STR_LIT("JQ_LIBRARY_PATH")), libjq.jv_array());
+	libjq.jq_set_attr(p->state, jq_value_of_text(STR_LIT("JQ_ORIGIN")),
+			  jq_value_of_text(STR_LIT("/")));
+	libjq.jq_set_attr(p->state, jq_value_of_text(STR_LIT("PROGRAM_ORIGIN")),
+			  jq_value_of_text(STR_LIT("/")));
+	libjq.jq_set_debug_cb(p->state, jq_program_debug, NULL);
+	libjq.jq_set_error_cb(p->state, jq_program_compile_failed, &why);
+	is_compiled = jq_program_compile(p);
+	libjq.jq_set_error_cb(p->state, NULL, NULL);
+	if (!is_compiled) {
+		jq_program_free(p);
+		return err_set(err, E_USAGE, "--jq '%s': %s", expression, why.text);
+	}
+	p->fast = jq_fast_new(expression);
+	p->rounding = jq_rounding_new(expression);
+	p->schema_check = jq_schema_new(expression, jq_program_warn);
+	jq_program_watch(p);
+	*out = p;
+	return 0;
+}
+
+void jq_program_free(struct jq_program *p)
+{
+	if (!p)
+		return;
+	if (jq_watched == p) {
+		setitimer(ITIMER_VIRTUAL, &(struct itimerval){0}, NULL);
+		sigaction(SIGVTALRM, &p->old_action, NULL);
+		jq_watched = NULL;
+	}
+	libjq.jq_teardown(&p->state);
+	jq_fast_free(p->fast);
+	jq_rounding_free(p->rounding);
+	jq_schema_free(p->schema_check);
+	jq_values_fini(&p->values);
+	arena_fini(&p->arena);
+	out_fini(&p->text);
+	free(p->results);
+	free(p);
+}
+
+/* ---- The input ---------------------------------------------------------------------------- */
+
+/* Without a format, a value is parsed if it is JSON, and a key is always a string. `fields` is as
+ * for serde_decode_for_filter(). */
+static int jq_program_decode(struct jq_program *p, const struct record_view *view,
+			     enum serde_part part, const struct str *fields, struct serde_text *out,
+			     struct err *err)
+{
+	const struct record *r = view->record;
+	enum deserializer as = part == SERDE_KEY ? p->options.key_as : p->options.value_as;
+	struct slice bytes = part == SERDE_KEY ? r->key : r->value;
+	const char *exception;
+	int rc = 0;
+
+	*out = (struct serde_text){.is_json = part == SERDE_VALUE};
+	if (serde_has(p->options.serde, part))
+		rc = serde_decode_for_filter(p->options.serde, part, view->topic, r, fields, out,
+					     err);
+	else if (bytes.data)
+		rc = field_text(as, bytes, &p->arena, &out->text, &exception, err);
+	if (out->is_stored)
+		out->is_json = part == SERDE_VALUE;
+	return rc;
+}
+
+static jv jq_program_parse(struct jq_program *p, const struct serde_text *part)
+{
+	return part->is_json ? jq_value_parse(&p->values, part->text)
+			     : jq_value_of_text(part->text);
+}
+
+/* Appends $headers and $all_headers. */
+static jv jq_program_headers(const struct jq_program *p, const struct record *r, jv input)
+{
+	jv last = libjq.jv_object(), all = libjq.jv_array();
+	struct record_header header;
+	const uint8_t *pos = NULL;
+
+	while (p->uses_headers && record_header_next(r, &pos, &header)) {
+		jv key = jq_value_of_text(header.key), pair = libjq.jv_object();
+		jv value = jq_value_of_text(
+			(struct str){(const char *)header.value.data, header.value.len});
+
+		last = libjq.jv_object_set(last, libjq.jv_copy(key), libjq.jv_copy(value));
+		pair = libjq.jv_object_set(pair, jq_value_of_text(STR_LIT("key")), key);
+		pair = libjq.jv_object_set(pair, jq_value_of_text(STR_LIT("value")), value);
+		all = libjq.jv_array_append(all, pair);
+	}
+	return libjq.jv_array_append(libjq.jv_array_append(input, last), all);
+}
+
+/* The array that the prelude destructures. Takes `value` and `key`. */
+static jv jq_program_input(const struct jq_program *p, const struct record_view *view, jv value,
+			   jv key)
+{
+	jv input = libjq.jv_array_append(libjq.jv_array_append(libjq.jv_array(), value), key);
+
+	input = jq_program_headers(p, view->record, input);
+	input = libjq.jv_array_append(input, jq_value_of_text(view->topic));
+	input = libjq.jv_array_append(input, libjq.jv_number(view->partition));
+	input = libjq.jv_array_append(input, libjq.jv_number((double)view->record->offset));
+	return libjq.jv_array_append(input, libjq.jv_number((double)view->record->timestamp));
+}
+
+/* ---- Results ------------------------------------------------------------------------------ */
+
+static int jq_program_check_stored(const struct jq_program *p, const struct record *r, jv_kind kind,
+				   struct err *err)
+{
+	struct str stored = {(const char *)r->value.data, r->value.len};
+
+	if (kind == JV_KIND_NULL)
+		return err_set(err, E_MALFORMED,
+			       "the result is null, which would be written as a tombstone; "
+			       "'(EXPRESSION | values), nulls' leaves such records out and keeps "
+			       "the source's tombstones");
+	if (serde_is_encoded(p->options.serde, SERDE_VALUE, r))
+		return err_set(err, E_MALFORMED,
+			       "a decoded value can be selected, but not changed (--pipe converts "
+			       "it to text)");
+	if (!utf8_is_valid(stored) || memchr(stored.data, '\0', stored.len))
+		return err_set(err, E_MALFORMED, "a binary value can be selected, but not changed");
+	return 0;
+}
+
+/* Appends a result that is the record itself. */
+static struct record_view *jq_program_push(struct jq_program *p, const struct record_view *view)
+{
+	p->results = grow_array(p->results, p->result_count, &p->result_cap, sizeof(*p->results));
+	p->results[p->result_count] = *view;
+	return &p->results[p->result_count++];
+}
+
+/* Appends a result that borrows `text` as its value, which may be null. */
+static void jq_program_push_value(struct jq_program *p, const struct record_view *view,
+				  enum value_form form, struct str text)
+{
+	struct record *record = arena_memdup(&p->arena, view->record, sizeof(*record));
+	struct record_view *result = jq_program_push(p, view);
+
+	result->record = record;
+	result->value_form = form;
+	record->value = (struct slice){.data = (const uint8_t *)text.data, .len = text.len};
+}
+
+static struct str jq_program_text(const struct jq_program *p)
+{
+	return (struct str){p->text.len > 0 ? (const char *)p->text.data : "", p->text.len};
+}
+
+/* Appends a result with `output` as its value. Borrows `output`. */
+static int jq_program_replace(struct jq_program *p, const struct record_view *view, jv output,
+			      struct err *err)
+{
+	jv_kind kind = libjq.jv_get_kind(output);
+	int rc = p->options.is_stored ? jq_program_check_stored(p, view->record, kind, err) : 0;
+
+	if (rc < 0)
+		return rc;
+	if (kind == JV_KIND_NULL) {
+		jq_program_push_value(p, view, VALUE_JSON, STR_NULL);
+		return 0;
+	}
+	out_reset(&p->text);
+	rc = jq_value_write(&p->values, output, &p->text, err);
+	if (rc < 0)
+		return rc;
+	p->result_bytes += p->text.len;
+	if (p->text.failed || p->result_bytes > p->text.max)
+		return err_set(err, E_CLOSED, "the results of one record exceed %zu MiB",
+			       p->text.max >> 20);
+	jq_program_push_value(p, view, kind == JV_KIND_STRING ? VALUE_TEXT : VALUE_JSON,
+			      str_dup(&p->arena, jq_program_text(p)));
+	return 0;
+}
+
+/* Borrows `input` and `output`. */
+static int jq_program_add(struct jq_program *p, const struct record_view *view, jv input, jv output,
+			  struct err *err)
+{
+	bool keeps_tombstone = p->options.is_stored && !view->record->value.data;
+	jv_kind kind = libjq.jv_get_kind(output);
+	/* jq 1.6 treats equal doubles as identical; only `size` differs (jq_value.c). */
+	bool is_input = libjq.jv_identical(libjq.jv_copy(input), libjq.jv_copy(output)) &&
+			(kind != JV_KIND_NUMBER || input.size == output.size);
+	bool passes = kind == JV_KIND_TRUE || keeps_tombstone || is_input;
+
+	if ((kind == JV_KIND_FALSE && !is_input) || (passes && p->has_passed))
+		return 0;
+	if (p->result_count == JQ_RESULTS_MAX)
+		return err_set(err, E_CLOSED, "more than %d results for one record",
+			       JQ_RESULTS_MAX);
+	if (!passes)
+		return jq_program_replace(p, view, output, err);
+	p->has_passed = true;
+	jq_program_push(p, view);
+	return 0;
+}
+
+static int jq_program_halted(const struct jq_program *p, struct err *err)
+{
+	jv message;
+
+	if (p->stop == STOP_INTERRUPTED)
+		return err_set(err, E_INTERRUPTED, "interrupted");
+	if (p->stop == STOP_CPU)
+		return err_set(err, E_CLOSED, "one record took more than %d s of CPU time",
+			       JQ_CPU_S_MAX);
+	if (p->stop == STOP_MEMORY)
+		return err_set(err, E_CLOSED, "one record took more than %d MiB of memory",
+			       JQ_MEMORY_MIB_MAX);
+	message = libjq.jq_get_error_message(p->state);
+	if (libjq.jv_get_kind(message) == JV_KIND_INVALID)
+		return err_set(err, E_CLOSED, "halted");
+	return jq_program_error(message, E_CLOSED, "halted", err);
+}
+
+/* Collects the outputs of the evaluation that was started. Borrows `input`. */
+static int jq_program_collect(struct jq_program *p, const struct record_view *view, jv input,
+			      struct err *err)
+{
+	int rc = 0;
+
+	p->tick_count = 0;
+	p->is_running = true;
+	while (rc == 0) {
+		jv output = libjq.jq_next(p->state);
+
+		if (libjq.jv_get_kind(output) != JV_KIND_INVALID) {
+			rc = jq_program_add(p, view, input, output, err);
+			libjq.jv_free(output);
+		} else if (libjq.jv_invalid_has_msg(libjq.jv_copy(output))) {
+			rc = jq_program_error(
+				libjq.jv_invalid_get_msg(output), E_MALFORMED,
+				view->record->value.data ? "error" : "error on a tombstone", err);
+		} else {
+			break;
+		}
+	}
+	p->is_running = false;
+	return libjq.jq_halted(p->state) ? jq_program_halted(p, err) : rc;
+}
+
+static void jq_program_check_rounding(struct jq_program *p, const struct record_view *view,
+				      struct str text)
+{
+	struct str digits = p->rounding ? jq_rounding_find(p->rounding, text) : STR_NULL;
+
+	if (str_is_null(digits))
+		return;
+	say_warn("--jq: results from %.*s-%d@%" PRId64 " on may be wrong: libjq rounds integers "
+		 "beyond 2^53, such as %.*s (a plain comparison such as '.id == N' is exact)",
+		 STR(view->topic), view->partition, view->record->offset, STR(digits));
+	jq_rounding_free(p->rounding);
+	p->rounding = NULL;
+}
+
+/* Evaluates the expression with libjq. */
+static int jq_program_interpret(struct jq_program *p, const struct record_view *view,
+				const struct serde_text *key_text,
+				const struct serde_text *value_text, struct err *err)
+{
+	jv key, value;
+	int rc;
+
+	jq_program_check_rounding(p, view, key_text->text);
+	jq_program_check_rounding(p, view, value_text->text);
+	jq_values_reset(&p->values);
+	key = jq_program_parse(p, key_text);
+	value = jq_program_parse(p, value_text);
+	/* A value `false` that is passed on differs from a condition that does not hold. libjq
+	 * copies the `size` of a boolean, and reads it only in jv_identical(). */
+	if (libjq.jv_get_kind(value) == JV_KIND_FALSE)
+		value.size = 1;
+	libjq.jq_start(p->state, jq_program_input(p, view, libjq.jv_copy(value), key), 0);
+	rc = jq_program_collect(p, view, value, err);
+	libjq.jv_free(value);
+	return rc < 0 ? err_add(err, rc, "--jq") : 0;
+}
+
+/* Evaluates the expression without libjq. False if that leaves the record undecided. */
+static bool jq_program_try_fast(struct jq_program *p, const struct record_view *view,
+				const struct serde_text *value)
+{
+	if (!p->fast || !value->is_json)
+		return false;
+	out_reset(&p->text);
+
+	enum jq_verdict verdict = jq_fast_run(p->fast, value->text, &p->values, &p->text);
+
+	if (p->options.is_stored && (verdict == JQ_TEXT || verdict == JQ_JSON) &&
+	    jq_program_check_stored(p, view->record, JV_KIND_STRING, NULL) < 0)
+		return false;
+	switch (verdict) {
+	case JQ_UNDECIDED: return false;
+	case JQ_DROP: break;
+	case JQ_PASS: jq_program_push(p, view); break;
+	case JQ_NULL: jq_program_push_value(p, view, VALUE_JSON, STR_NULL); break;
+	case JQ_TEXT: jq_program_push_value(p, view, VALUE_TEXT, jq_program_text(p)); break;
+	case JQ_JSON: jq_program_push_value(p, view, VALUE_JSON, jq_program_text(p)); break;
+	}
+	return true;
+}
+
+int jq_program_run(struct jq_program *p, const struct record_view *view,
+		   const struct record_view **results, struct err *err)
+{
+	const struct str *fields = p->fast ? jq_fast_fields(p->fast) : NULL;
+	struct serde_text key = {0}, value;
+	int rc = 0;
+
+	assert(!libjq.jq_halted(p->state));
+	if (p->arena.total_bytes > 0)
+		arena_reset(&p->arena);
+	p->result_count = p->result_bytes = 0;
+	p->has_passed = false;
+	if (p->uses_key)
+		rc = jq_program_decode(p, view, SERDE_KEY, NULL, &key, err);
+	if (rc == 0)
+		rc = jq_program_decode(p, view, SERDE_VALUE, fields, &value, err);
+	if (rc == 0 && value.shape)
+		jq_schema_check(p->schema_check, value.shape);
+	if (rc == 0 && !jq_program_try_fast(p, view, &value)) {
+		if (value.is_partial)
+			rc = jq_program_decode(p, view, SERDE_VALUE, NULL, &value, err);
+		if (rc == 0)
+			rc = jq_program_interpret(p, view, &key, &value, err);
+	}
+	*results = p->results;
+	return rc < 0 ? rc : (int)p->result_count;
+}

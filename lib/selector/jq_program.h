@@ -1,0 +1,55 @@
+/* --jq: a jq expression that selects records and replaces their values. docs/data.md is the manual.
+ *
+ * The input is the value, decoded as the options say: JSON if it parses, otherwise a string; null
+ * for a tombstone. $key, $headers, $all_headers, $topic, $partition, $offset and $timestamp hold
+ * the rest of the record. Each output of the expression is one result:
+ *
+ *	true, or the input	the record, byte for byte, at most once
+ *	any other false		none
+ *	null			a record without a value
+ *	a string		a record with that text as its value
+ *	anything else		a record with compact JSON as its value
+ *
+ * Records that jq_fast.h can decide do not reach libjq's interpreter. The findings of jq_schema.h
+ * and jq_rounding.h are logged as warnings.
+ *
+ * libjq has no way to bound an evaluation, so a SIGVTALRM timer halts one that is interrupted or
+ * exceeds the limits below. Hence a process has at most one program at a time. */
+#ifndef KAVKA_SELECTOR_JQ_PROGRAM_H
+#define KAVKA_SELECTOR_JQ_PROGRAM_H
+
+#include "format/formatter.h"
+
+/* Limits for one record. They end an expression that loops or recurses forever. */
+#define JQ_CPU_S_MAX 10
+#define JQ_MEMORY_MIB_MAX 1024
+#define JQ_RESULTS_MAX 1000000
+
+/* If this is set, the expression is untrusted, and sees neither the environment nor any file. */
+#define JQ_SANDBOX_VARIABLE "KAVKA_JQ_SANDBOX"
+
+struct jq_options {
+	const char *expression; /* NULL: none */
+	struct serde *serde;    /* NULL: no format */
+	enum deserializer key_as, value_as;
+	/* The results are written to a topic, where a mistake is permanent. A tombstone then stays
+	 * one tombstone, and these are errors: null for a record that has a value, a new value for
+	 * a binary one, and a number that may have lost digits. */
+	bool is_stored;
+	/* Polled from a signal handler during a long evaluation; may be NULL. */
+	bool (*is_interrupted)(void);
+};
+
+struct jq_program;
+
+/* 0, E_USAGE (the expression does not compile) or E_NOT_FOUND (libjq is not installed). */
+MUST_USE int jq_program_new(struct jq_program **out, const struct jq_options *options,
+			    struct err *err);
+void jq_program_free(struct jq_program *p); /* NULL is fine */
+
+/* As selector_run(). E_MALFORMED and the errors of serde_decode() concern this record. After
+ * E_INTERRUPTED and E_CLOSED (halt, halt_error or a limit) the program can only be freed. */
+MUST_USE int jq_program_run(struct jq_program *p, const struct record_view *view,
+			    const struct record_view **results, struct err *err);
+
+#endif

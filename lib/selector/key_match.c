@@ -1,0 +1,113 @@
+#include "selector/key_match.h"
+
+#include "base/mem.h"
+#include "json/write.h"
+#include "schema/plain.h"
+
+#include <stdlib.h>
+
+struct key_match {
+	struct str text;
+	struct str stored; /* `text` or `encoded`; null if keys are decoded */
+	struct out encoded;
+	/* `text` as compact JSON (empty if it is not JSON), and as a JSON string. */
+	struct out json, json_string;
+	struct serde *serde;
+	enum deserializer deserializer;
+	struct out key_json; /* scratch space of one record */
+	struct arena scratch;
+};
+
+static struct str out_str(const struct out *out)
+{
+	return (struct str){out->len > 0 ? (const char *)out->data : "", out->len};
+}
+
+struct key_match *key_match_new(const char *text, const char *format, struct serde *serde,
+				enum deserializer deserializer, struct err *err)
+{
+	enum plain_format plain = format ? plain_format_of(format) : PLAIN_FORMAT_COUNT;
+	struct key_match *m = xcalloc(1, sizeof(*m));
+
+	m->text = str_of(text);
+	m->serde = serde;
+	m->deserializer = deserializer;
+	out_init(&m->encoded, SIZE_MAX / 2);
+	out_init(&m->json, SIZE_MAX / 2);
+	out_init(&m->json_string, SIZE_MAX / 2);
+	out_init(&m->key_json, SIZE_MAX / 2);
+	arena_init(&m->scratch);
+	if (plain != PLAIN_FORMAT_COUNT && plain != PLAIN_JSON) {
+		if (plain_write(plain, m->text, &m->encoded, err) < 0) {
+			err_add(err, E_USAGE, "--key");
+			key_match_free(m);
+			return NULL;
+		}
+		m->stored = out_str(&m->encoded);
+	} else if (serde_has(serde, SERDE_KEY)) {
+		if (json_write_compact(&m->json, m->text, NULL) < 0)
+			out_reset(&m->json);
+		json_write_string(&m->json_string, m->text);
+	} else if (deserializer == AS_BYTES || deserializer == AS_STRING) {
+		m->stored = m->text;
+	}
+	return m;
+}
+
+void key_match_free(struct key_match *m)
+{
+	if (!m)
+		return;
+	out_fini(&m->encoded);
+	out_fini(&m->json);
+	out_fini(&m->json_string);
+	out_fini(&m->key_json);
+	arena_fini(&m->scratch);
+	free(m);
+}
+
+struct str key_match_stored(const struct key_match *m)
+{
+	return m->stored;
+}
+
+static int key_match_decoded(struct key_match *m, const struct record_view *v, struct err *err)
+{
+	struct serde_text key;
+	int rc = serde_decode_for_filter(m->serde, SERDE_KEY, v->topic, v->record, NULL, &key, err);
+
+	if (rc < 0)
+		return rc;
+	if (str_eq(key.text, m->text))
+		return 1;
+	out_reset(&m->key_json);
+	if (!key.is_json || json_write_compact(&m->key_json, key.text, NULL) < 0)
+		return 0;
+	return str_eq(out_str(&m->key_json), out_str(&m->json)) ||
+	       str_eq(out_str(&m->key_json), out_str(&m->json_string));
+}
+
+static int key_match_deserialized(struct key_match *m, struct slice bytes, struct err *err)
+{
+	const char *exception;
+	struct str key;
+
+	arena_reset(&m->scratch);
+
+	int rc = field_text(m->deserializer, bytes, &m->scratch, &key, &exception, err);
+
+	return rc < 0 ? rc : str_eq(key, m->text);
+}
+
+int key_match_test(struct key_match *m, const struct record_view *v, struct err *err)
+{
+	struct slice bytes = v->record->key;
+
+	if (!bytes.data)
+		return 0;
+	if (!str_is_null(m->stored))
+		return str_eq(m->stored, (struct str){(const char *)bytes.data, bytes.len});
+	if (serde_has(m->serde, SERDE_KEY))
+		return key_match_decoded(m, v, err);
+	return key_match_deserialized(m, bytes, err);
+}

@@ -1,0 +1,25 @@
+/* --key: compares the keys of records with one that is given as it would be printed.
+ *
+ * Where the format has only one encoding of that text, the stored bytes are compared. Otherwise, as
+ * with a schema, whose id is among the bytes, each key is decoded. One thread. */
+#ifndef KAVKA_SELECTOR_KEY_MATCH_H
+#define KAVKA_SELECTOR_KEY_MATCH_H
+
+#include "format/formatter.h"
+
+struct key_match;
+
+/* `format` is --key-format, and `serde` decodes by it; either may be NULL. Without them the
+ * deserializer applies. Borrows `text` and `serde`. NULL with E_USAGE: the text does not fit the
+ * format. */
+struct key_match *key_match_new(const char *text, const char *format, struct serde *serde,
+				enum deserializer deserializer, struct err *err);
+void key_match_free(struct key_match *m); /* NULL is fine */
+
+/* 1 if the record has the key, 0, or an error of decoding. A null key never matches. */
+MUST_USE int key_match_test(struct key_match *m, const struct record_view *v, struct err *err);
+
+/* The key's stored bytes, borrowed; null if keys are decoded. */
+struct str key_match_stored(const struct key_match *m);
+
+#endif

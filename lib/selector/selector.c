@@ -1,0 +1,190 @@
+#include "selector/selector.h"
+
+#include "base/mem.h"
+#include "base/say.h"
+#include "selector/grep.h"
+#include "selector/key_match.h"
+
+#include <stdlib.h>
+
+#define SAY_PLACE "selector"
+
+/* Satisfied by any header of that name. One with a null value satisfies only a bare name. */
+struct header_condition {
+	struct str name;
+	struct str value;     /* null: any */
+	struct grep *pattern; /* NULL: any */
+};
+
+struct selector {
+	struct key_match *exact_key; /* NULL: any */
+	struct grep *value, *key;    /* NULL: any */
+	struct serde *serde;         /* NULL: no format */
+	bool greps_decoded;
+	bool has_warned[2]; /* about a search of encoded bytes, by enum serde_part */
+	struct header_condition *headers;
+	size_t header_count;
+	struct jq_program *jq; /* NULL: none */
+};
+
+static int selector_add_header(struct selector *s, const char *text, bool is_pattern,
+			       struct err *err)
+{
+	struct header_condition *condition = &s->headers[s->header_count++];
+	const char *equals = strchr(text, '=');
+
+	condition->name = (struct str){text, strcspn(text, "=")};
+	if (!is_pattern) {
+		condition->value = str_of(equals ? equals + 1 : NULL);
+		return 0;
+	}
+	if (!equals)
+		return err_set(err, E_USAGE, "--grep-header '%s': expected NAME=REGEX", text);
+	condition->pattern = grep_new(equals + 1, "grep-header", err);
+	return condition->pattern ? 0 : E_USAGE;
+}
+
+static int selector_compile(struct selector *s, const struct selector_options *o, struct err *err)
+{
+	int rc = 0;
+
+	if (o->key) {
+		s->exact_key = key_match_new(o->key, o->key_format, o->jq.serde, o->jq.key_as, err);
+		if (!s->exact_key)
+			return E_USAGE;
+	}
+	if (o->grep) {
+		s->value = grep_new(o->grep, "grep", err);
+		if (!s->value)
+			return E_USAGE;
+	}
+	if (o->grep_key) {
+		s->key = grep_new(o->grep_key, "grep-key", err);
+		if (!s->key)
+			return E_USAGE;
+	}
+	s->headers = xcalloc(o->has_header_count + o->grep_header_count + 1, sizeof(*s->headers));
+	for (size_t i = 0; rc == 0 && i < o->has_header_count; i++)
+		rc = selector_add_header(s, o->has_headers[i], false, err);
+	for (size_t i = 0; rc == 0 && i < o->grep_header_count; i++)
+		rc = selector_add_header(s, o->grep_headers[i], true, err);
+	if (rc == 0 && o->jq.expression)
+		rc = jq_program_new(&s->jq, &o->jq, err);
+	return rc;
+}
+
+int selector_new(struct selector **out, const struct selector_options *options, struct err *err)
+{
+	struct selector *s;
+	int rc;
+
+	*out = NULL;
+	if (!options->key && !options->grep && !options->grep_key &&
+	    options->has_header_count == 0 && options->grep_header_count == 0 &&
+	    !options->jq.expression)
+		return 0;
+	s = xcalloc(1, sizeof(*s));
+	s->greps_decoded = options->greps_decoded;
+	s->serde = options->jq.serde;
+	rc = selector_compile(s, options, err);
+	if (rc < 0)
+		selector_free(s);
+	else
+		*out = s;
+	return rc;
+}
+
+void selector_free(struct selector *s)
+{
+	if (!s)
+		return;
+	key_match_free(s->exact_key);
+	grep_free(s->value);
+	grep_free(s->key);
+	for (size_t i = 0; i < s->header_count; i++)
+		grep_free(s->headers[i].pattern);
+	free(s->headers);
+	jq_program_free(s->jq);
+	free(s);
+}
+
+/* 1, 0 or an error. */
+static int selector_match_header(const struct header_condition *condition, const struct record *r,
+				 struct err *err)
+{
+	struct record_header header;
+	const uint8_t *pos = NULL;
+	int rc = 0;
+
+	while (rc == 0 && record_header_next(r, &pos, &header)) {
+		struct str value = {(const char *)header.value.data, header.value.len};
+
+		if (!str_eq(header.key, condition->name))
+			continue;
+		if (str_is_null(condition->value))
+			rc = grep_field(condition->pattern, header.value, r->offset, err);
+		else
+			rc = !str_is_null(value) && str_eq(value, condition->value);
+	}
+	return rc;
+}
+
+/* 1, 0 or an error. */
+static int selector_grep(struct selector *s, struct grep *pattern, enum serde_part part,
+			 const struct record_view *view, struct err *err)
+{
+	const struct record *r = view->record;
+	struct slice bytes = part == SERDE_KEY ? r->key : r->value;
+
+	if (!pattern)
+		return 1;
+	if (s->greps_decoded && serde_has(s->serde, part)) {
+		struct serde_text decoded;
+		int rc = serde_decode_for_filter(s->serde, part, view->topic, r, NULL, &decoded,
+						 err);
+
+		if (rc < 0)
+			return rc;
+		bytes = (struct slice){.data = (const uint8_t *)decoded.text.data,
+				       .len = decoded.text.len};
+	} else if (!s->has_warned[part] && serde_is_encoded(s->serde, part, r)) {
+		say_warn("--grep%s searches the stored bytes; add --readable to search the decoded "
+			 "text",
+			 part == SERDE_KEY ? "-key" : "");
+		s->has_warned[part] = true;
+	}
+	return grep_field(pattern, bytes, r->offset, err);
+}
+
+int selector_match_key(struct selector *s, const struct record_view *view, struct err *err)
+{
+	int rc = 1;
+
+	if (!s)
+		return 1;
+	if (s->exact_key)
+		rc = key_match_test(s->exact_key, view, err);
+	return rc > 0 ? selector_grep(s, s->key, SERDE_KEY, view, err) : rc;
+}
+
+struct str selector_stored_key(const struct selector *s)
+{
+	return key_match_stored(s->exact_key);
+}
+
+int selector_run(struct selector *s, const struct record_view *view,
+		 const struct record_view **results, struct err *err)
+{
+	int rc = 1;
+
+	*results = view;
+	if (!s)
+		return 1;
+	for (size_t i = 0; rc > 0 && i < s->header_count; i++)
+		rc = selector_match_header(&s->headers[i], view->record, err);
+	if (rc > 0)
+		rc = selector_match_key(s, view, err);
+	if (rc > 0)
+		rc = selector_grep(s, s->value, SERDE_VALUE, view, err);
+	return rc > 0 && s->jq ? jq_program_run(s->jq, view, results, err) : rc;
+}

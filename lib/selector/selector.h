@@ -1,0 +1,54 @@
+/* Record selection for every command that reads records: --key, --grep, --grep-key, --has-header,
+ * --grep-header and --jq. A record must pass all conditions; the jq expression comes last and may
+ * replace the value (jq_program.h).
+ *
+ *	rc = selector_new(&s, &options, &err);		// NULL without any such option
+ *	count = selector_run(s, &view, &results, &err);
+ *	for (int i = 0; i < count; i++)
+ *		... results[i] ...
+ *
+ * The results of a record are complete before the first is returned. Callers treat them as a unit:
+ * the source record counts once towards a limit, and its offset is committed after the last one.
+ * One thread. */
+#ifndef KAVKA_SELECTOR_SELECTOR_H
+#define KAVKA_SELECTOR_SELECTOR_H
+
+#include "selector/jq_program.h"
+
+struct selector_options {
+	/* The key as it is printed, that is, as jq.serde or jq.key_as decodes it; NULL: any. In
+	 * JSON whitespace does not matter, and a string needs no quotes. */
+	const char *key;
+	const char *key_format;         /* that jq.serde was given; may be NULL */
+	const char *grep, *grep_key;    /* regular expressions; NULL: any */
+	const char *const *has_headers; /* NAME or NAME=VALUE */
+	size_t has_header_count;
+	const char *const *grep_headers; /* NAME=REGEX */
+	size_t grep_header_count;
+	bool greps_decoded; /* search what jq.serde decodes, instead of the stored bytes */
+	struct jq_options jq;
+};
+
+struct selector;
+
+/* Gives *out, which is NULL if the options select every record unchanged. Borrows what the options
+ * point to. 0, E_USAGE, or E_NOT_FOUND (libjq is not installed). */
+MUST_USE int selector_new(struct selector **out, const struct selector_options *options,
+			  struct err *err);
+void selector_free(struct selector *s); /* NULL is fine */
+
+/* Returns the number of results, 0 if the record is not selected. They differ from `view` in their
+ * value at most, and are borrowed until the next call. A NULL selector returns `view` itself.
+ * Errors: E_TOO_LARGE if a search exceeds PCRE2's limits, and those of jq_program_run(). The caller
+ * adds topic, partition and offset to the message. */
+MUST_USE int selector_run(struct selector *s, const struct record_view *view,
+			  const struct record_view **results, struct err *err);
+
+/* Applies only the conditions on the key: 1, 0, or an error as above. `s` may be NULL. */
+MUST_USE int selector_match_key(struct selector *s, const struct record_view *view,
+				struct err *err);
+
+/* The stored bytes of options.key, borrowed. Null if only decoding can recognize the key. */
+struct str selector_stored_key(const struct selector *s);
+
+#endif

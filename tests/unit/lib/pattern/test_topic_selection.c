@@ -1,0 +1,68 @@
+/* --topic selects what it names and no more, and its misspelled items are found. */
+#include "unit/support.h"
+
+#include "base/check.h"
+#include "pattern/topic_selection.h"
+
+static void expect(const char *included, const char *excluded, const char *selected,
+		   const char *unmatched)
+{
+	const struct str names[] = {STR_LIT("pay.eu"), STR_LIT("pay-eu"), STR_LIT("shard-1")};
+	const char *found = "", *missed = "";
+	struct topic_selection s;
+	struct arena arena;
+
+	arena_init(&arena);
+	assert_int_equal(topic_selection_init(&s, included, excluded, &arena, NULL), 0);
+	topic_selection_resolve(&s, names, ARRAY_LEN(names));
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		if (topic_selection_has(&s, names[i]))
+			found = arena_printf(&arena, "%s%s;", found, names[i].data);
+	}
+	for (size_t i = 0; i < s.unmatched_count; i++)
+		missed = arena_printf(&arena, "%s%s;", missed, s.unmatched[i]);
+	assert_string_equal(found, selected);
+	assert_string_equal(missed, unmatched);
+	topic_selection_fini(&s);
+	arena_fini(&arena);
+}
+
+static void a_period_in_a_name_is_literal(void **state UNUSED)
+{
+	expect("pay.eu", NULL, "pay.eu;", "");
+	expect("shard.1", NULL, "", "shard.1;");
+	expect(NULL, "pay.eu", "pay-eu;shard-1;", "");
+	expect("pay.*", "pay.eu", "pay-eu;", "");
+	expect("pay.eu,shard-.", NULL, "pay.eu;shard-1;", "");
+	expect(NULL, "shard..", "pay.eu;pay-eu;", "");
+}
+
+static void other_periods_are_literal_only_in_an_existing_name(void **state UNUSED)
+{
+	const struct str topic = STR_LIT("web..");
+	struct arena a;
+
+	arena_init(&a);
+	assert_string_equal(filter_quote_names(&a, "web..,a.b,.c,a.b.,a.b.*", NULL, 0),
+			    "web..,a\\.b,.c,a\\.b.,a.b.*");
+	assert_string_equal(filter_quote_names(&a, "'x., web..'", &topic, 1), "'x., web\\.\\.'");
+	arena_fini(&a);
+}
+
+static void finds_unmatched_items(void **state UNUSED)
+{
+	expect("pay-eu, shrad-1,x.*,", NULL, "pay-eu;", "shrad-1;x.*;");
+	expect("pay-(eu,us)", NULL, "pay-eu;", "");
+	expect("'pay-eu,shard-1'", "shard-1", "pay-eu;", "");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_period_in_a_name_is_literal),
+		cmocka_unit_test(other_periods_are_literal_only_in_an_existing_name),
+		cmocka_unit_test(finds_unmatched_items),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,254 @@
+/* Record selection must drop, keep and change exactly the records that docs/data.md says, and must
+ * never store a number with other digits than it had. Holds for jq 1.6, 1.7 and 1.8. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "selector/selector.h"
+
+/* trace=a, trace=b, empty="", none=null; lengths are zigzag varints. */
+static const uint8_t headers[] = "\x0atrace\x02"
+				 "a\x0atrace\x02"
+				 "b\x0a"
+				 "empty\x00\x08none\x01";
+
+/* The values of the results, each followed by '|'; or the error. */
+static const char *selected(struct selector_options options, const char *value)
+{
+	static char text[ERR_TEXT_MAX];
+	const struct record r = {
+		.offset = 7,
+		.timestamp = 1700000000000,
+		.key = {.data = (const uint8_t *)"42", .len = 2},
+		.value = {.data = (const uint8_t *)value, .len = value ? strlen(value) : 0},
+		.header_count = 4,
+		.headers = headers,
+		.headers_len = sizeof(headers) - 1};
+	const struct record_view view = {.topic = STR_LIT("t"), .partition = 3, .record = &r};
+	const struct record_view *results = NULL;
+	struct selector *s;
+	struct err err = {0};
+	int count = selector_new(&s, &options, &err), len = 0;
+
+	if (count == 0)
+		count = selector_run(s, &view, &results, &err);
+	snprintf(text, sizeof(text), "%s", err.text);
+	for (int i = 0; results && i < count; i++) {
+		struct slice v = results[i].record->value;
+
+		len += snprintf(text + len, sizeof(text) - (size_t)len, "%.*s|",
+				v.data ? (int)v.len : 6, v.data ? (const char *)v.data : "(null)");
+	}
+	selector_free(s);
+	return text;
+}
+
+static const char *shown(const char *expression, const char *value)
+{
+	return selected((struct selector_options){.jq.expression = expression}, value);
+}
+
+static const char *stored(const char *expression, const char *value)
+{
+	return selected(
+		(struct selector_options){.jq = {.expression = expression, .is_stored = true}},
+		value);
+}
+
+static void assert_contains(const char *text, const char *part)
+{
+	if (!strstr(text, part))
+		fail_msg("'%s' lacks '%s'", text, part);
+}
+
+static void headers_match_by_presence_value_and_pattern(void **state)
+{
+	static const struct {
+		const char *has, *grep, *result;
+	} cases[] = {
+		{"trace", NULL, "v|"},
+		{"trace=a", NULL, "v|"},
+		{"trace=b", NULL, "v|"},
+		{"trace=c", NULL, ""},
+		{"Trace", NULL, ""},
+		{"none", NULL, "v|"},
+		{"none=", NULL, ""},
+		{"empty=", NULL, "v|"},
+		{NULL, "trace=^[bc]$", "v|"},
+		{NULL, "none=", ""},
+		{NULL, "empty=^$", "v|"},
+		{"none", "trace=x", ""},
+		{NULL, "trace", "--grep-header 'trace': expected NAME=REGEX"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		const struct selector_options options = {
+			.has_headers = &cases[i].has,
+			.has_header_count = cases[i].has != NULL,
+			.grep_headers = &cases[i].grep,
+			.grep_header_count = cases[i].grep != NULL,
+		};
+
+		assert_string_equal(selected(options, "v"), cases[i].result);
+	}
+}
+
+static void each_output_is_one_result(void **state)
+{
+	const char *order = "{ \"a\": 1.50, \"b\": [\"x\\n\", \"\", {}] }";
+
+	(void)state;
+	assert_string_equal(shown(".a > 2", order), "");
+	assert_string_equal(shown("empty", order), "");
+	assert_string_equal(shown(".a > 1", "{ \"a\": 2 }"), "{ \"a\": 2 }|");
+	assert_string_equal(shown("select(.a > 1)", "{ \"a\": 2 }"), "{ \"a\": 2 }|");
+	assert_string_equal(shown("{b, a}", order), "{\"b\":[\"x\\n\",\"\",{}],\"a\":1.50}|");
+	assert_string_equal(shown(".b[], .c", order), "x\n||{}|(null)|");
+	assert_string_equal(shown("def f: .a * 2; f # twice", order), "3|");
+}
+
+static void a_record_is_selected_once(void **state)
+{
+	(void)state;
+	assert_string_equal(stored(".[] > 1", "[1,2,3]"), "[1,2,3]|");
+	assert_string_equal(stored("select(.[] > 1)", "[1,2,3]"), "[1,2,3]|");
+	assert_string_equal(stored(".[]", "[2,2]"), "2|2|");
+}
+
+static void the_value_false_can_be_selected(void **state)
+{
+	(void)state;
+	assert_string_equal(stored("select($key == \"42\")", "false"), "false|");
+	assert_string_equal(stored(". == false", "false"), "false|");
+	assert_string_equal(stored("$key == \"43\"", "false"), "");
+	assert_string_equal(stored(". == true", "false"), "");
+	assert_string_equal(stored(".a", "{\"a\":false}"), "");
+}
+
+static void variables_hold_the_rest_of_the_record(void **state)
+{
+	(void)state;
+	assert_string_equal(shown("[$key, $topic, $partition, $offset, $timestamp]", "1"),
+			    "[\"42\",\"t\",3,7,1700000000000]|");
+	assert_string_equal(shown("$headers", "1"),
+			    "{\"trace\":\"b\",\"empty\":\"\",\"none\":null}|");
+	assert_string_equal(shown("$all_headers[0]", "1"), "{\"key\":\"trace\",\"value\":\"a\"}|");
+}
+
+static void a_value_that_is_not_json_is_a_string(void **state)
+{
+	static const char *const values[] = {"plain", "007", "nan", "", "{\"a\":", "1 2", "{1:2}"};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(values); i++)
+		assert_string_equal(shown("type", values[i]), "string|");
+	assert_string_equal(shown("type", NULL), "null|");
+	/* This is JSON: JavaScript writes it for a string that was cut within a character. */
+	assert_string_equal(shown(".a?", "{\"a\":1,\"b\":\"\\ud83d\"}"), "1|");
+	assert_string_equal(stored("select($offset == 7)", "\xff\xfe"), "\xff\xfe|");
+	assert_contains(stored(". + \"x\"", "\xff\xfe"), "binary value");
+}
+
+static void objects_and_arrays_that_only_jq_accepts_are_parsed(void **state)
+{
+	static const char *const values[] = {
+		"{\"x\":[NaN, -Infinity, {}],\"id\":9007199254740993}",
+		"{\"x\":[007,+1,.5,1.],\"id\":9007199254740993}",
+		"{\"x\":\"caf\xe9 \\\"]\",\"id\":9007199254740993}",
+		"\xef\xbb\xbf { \"id\" : 9007199254740993 }\n",
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(values); i++)
+		assert_string_equal(shown(".id?", values[i]), "9007199254740993|");
+	assert_string_equal(shown(".[]", "[007,\"\xff\"]"), "7|\xef\xbf\xbd|");
+	assert_string_equal(stored(".[1] > 0", "[NaN, 1]"), "[NaN, 1]|");
+	assert_string_equal(shown("type", "[1] started"), "string|");
+}
+
+static void stored_results_neither_make_nor_undo_tombstones(void **state)
+{
+	(void)state;
+	assert_contains(stored(".typo", "{}"), "tombstone");
+	assert_string_equal(stored("{id}, {name}", NULL), "(null)|");
+	assert_string_equal(stored(".a > 1", NULL), "");
+	assert_string_equal(shown("$key", NULL), "42|");
+}
+
+static void large_numbers_keep_their_digits_or_are_refused(void **state)
+{
+	const char *ids =
+		"{\"a\":9007199254740993,\"b\":9007199254740992,\"c\":-18014398509481985}";
+	const char *text;
+
+	(void)state;
+	assert_string_equal(stored("[.b, .a, .c]", ids),
+			    "[9007199254740992,9007199254740993,-18014398509481985]|");
+	assert_string_equal(stored("[.[]] | map(select(. > 0)) | .[0]", ids), "9007199254740993|");
+	assert_string_equal(stored("{s}", "{\"n\":9007199254740993,\"s\":\"9007199254740993.\"}"),
+			    "{\"s\":\"9007199254740993.\"}|");
+	assert_contains(stored(".a + 1", ids), "may have lost digits");
+	assert_contains(stored(". + 1", "9007199254740993"), "may have lost digits");
+	text = stored("\"id\\(.c)\"", ids);
+	if (strcmp(text, "id-18014398509481985|") != 0)
+		assert_contains(text, "jq 1.6 rounded a number");
+}
+
+static void an_error_yields_no_result(void **state)
+{
+	(void)state;
+	assert_string_equal(shown("1, error(\"no\")", "1"), "--jq: error: no");
+	assert_contains(shown(".[]", NULL), "error on a tombstone");
+	assert_string_equal(shown("1, halt", "1"), "--jq: halted");
+	assert_string_equal(shown("\"why\" | halt_error(3)", "1"), "--jq: halted: why");
+	assert_string_equal(shown("nosuch", "1"), "--jq 'nosuch': nosuch/0 is not defined");
+	assert_contains(shown("include \"m\"; .", "1"), "syntax error");
+	assert_contains(shown("\"m\" | modulemeta", "1"), "module not found");
+	assert_contains(shown("[inputs]", "1"), "one record at a time");
+	assert_contains(shown("input_line_number", "1"), "one record at a time");
+	assert_contains(shown("reduce range(2000) as $i (0; [.])", "1"), "nested too deeply");
+	assert_contains(shown("range(1000001)", "1"), "more than 1000000 results");
+}
+
+static bool always(void)
+{
+	return true;
+}
+
+static void an_endless_expression_yields_to_a_signal(void **state)
+{
+	const struct selector_options options = {
+		.jq = {.expression = "try until(false; .) catch 1", .is_interrupted = always}};
+
+	(void)state;
+#ifdef __SANITIZE_THREAD__
+	/* The sanitizer defers a signal until a call that it intercepts, and this loop makes none.
+	 */
+	skip();
+#endif
+	assert_string_equal(selected(options, "1"), "--jq: interrupted");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(headers_match_by_presence_value_and_pattern),
+		cmocka_unit_test(each_output_is_one_result),
+		cmocka_unit_test(a_record_is_selected_once),
+		cmocka_unit_test(the_value_false_can_be_selected),
+		cmocka_unit_test(variables_hold_the_rest_of_the_record),
+		cmocka_unit_test(a_value_that_is_not_json_is_a_string),
+		cmocka_unit_test(objects_and_arrays_that_only_jq_accepts_are_parsed),
+		cmocka_unit_test(stored_results_neither_make_nor_undo_tombstones),
+		cmocka_unit_test(large_numbers_keep_their_digits_or_are_refused),
+		cmocka_unit_test(an_error_yields_no_result),
+		cmocka_unit_test(an_endless_expression_yields_to_a_signal),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
