@@ -7,7 +7,7 @@
 #include "cmd/cli/risks.h"
 #include "cmd/cli/subcommands.h"
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "output/json_out.h"
 #include "output/print.h"
 

@@ -6,9 +6,9 @@
 
 #include "base/buf.h"
 #include "base/text_list.h"
-#include "client/admin.h"
-#include "client/admin_log_dirs.h"
-#include "client/identity.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_log_dirs.h"
+#include "client/admin/identity.h"
 #include "output/json_out.h"
 #include "output/print.h"
 

@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/units.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "output/json_out.h"
 #include "output/print.h"
 #include "pattern/filter.h"

@@ -7,9 +7,9 @@
 #include "cmd/cli/output.h"
 
 #include "base/mem.h"
-#include "client/admin.h"
-#include "client/admin_log_dirs.h"
-#include "client/guard.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_log_dirs.h"
+#include "client/guard/guard.h"
 #include "client/partition_index.h"
 #include "monitor/damage.h"
 #include "output/json_out.h"

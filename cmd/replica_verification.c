@@ -10,8 +10,8 @@
 
 #include "base/clock.h"
 #include "base/order.h"
-#include "client/admin.h"
-#include "client/admin_configs.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_configs.h"
 #include "client/partition_index.h"
 #include "config/config.h"
 #include "output/print.h"

@@ -5,8 +5,8 @@
 #include "cmd/cli/kafka_error.h"
 
 #include "base/mem.h"
-#include "client/acls.h"
-#include "client/admin_batch.h"
+#include "client/admin/acls.h"
+#include "client/admin/admin_batch.h"
 #include "client/client.h"
 #include "output/escape.h"
 #include "output/json_out.h"

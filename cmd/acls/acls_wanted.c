@@ -4,7 +4,7 @@
 
 #include "base/map.h"
 #include "base/mem.h"
-#include "client/acls.h"
+#include "client/admin/acls.h"
 
 #include <ctype.h>
 #include <strings.h>

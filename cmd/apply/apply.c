@@ -6,7 +6,7 @@
 #include "cmd/cli/output.h"
 #include "cmd/cli/risks.h"
 
-#include "client/guard.h"
+#include "client/guard/guard.h"
 #include "output/print.h"
 #include "pattern/filter.h"
 

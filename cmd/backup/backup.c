@@ -7,8 +7,8 @@
 #include "cmd/backup/sink.h"
 #include "base/clock.h"
 #include "base/units.h"
-#include "client/admin.h"
-#include "client/rights.h"
+#include "client/admin/admin.h"
+#include "client/admin/rights.h"
 #include "output/print.h"
 #include "transfer/lateness.h"
 

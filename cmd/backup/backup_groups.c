@@ -3,7 +3,7 @@
 #include "cmd/backup/backup_int.h"
 
 #include "base/mem.h"
-#include "client/admin_group.h"
+#include "client/admin/admin_group.h"
 #include "transfer/retry.h"
 
 struct groups {

@@ -8,7 +8,7 @@
 #include "cmd/backup/restore_int.h"
 
 #include "base/affix.h"
-#include "client/acls.h"
+#include "client/admin/acls.h"
 
 #include <stdlib.h>
 

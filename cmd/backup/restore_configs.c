@@ -10,8 +10,8 @@
 #include "cmd/cli/config_words.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
-#include "client/rights.h"
+#include "client/admin/admin.h"
+#include "client/admin/rights.h"
 #include "output/print.h"
 #include "transfer/conflict.h"
 #include "transfer/target_facts.h"

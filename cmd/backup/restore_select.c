@@ -1,7 +1,7 @@
 /* The generations that a restore reads, and their targets. */
 #include "cmd/backup/restore_int.h"
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "output/print.h"
 #include "wire/topic_name.h"
 

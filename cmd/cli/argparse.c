@@ -1,7 +1,7 @@
 #include "cmd/cli/argparse.h"
 #include "cmd/cli/kafka_error.h"
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "output/print.h"
 
 #include <stdio.h>

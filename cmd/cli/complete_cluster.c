@@ -4,8 +4,8 @@
 #include "cmd/cli/profile.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
-#include "client/admin_group.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_group.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
 
 #include "cmd/cli/command.h"
 
-#include "client/config.h"
+#include "client/config/config.h"
 #include "format/formatter.h"
 #include "format/record_reader.h"
 

@@ -1,7 +1,7 @@
 #include "cmd/cli/node_versions.h"
 #include "cmd/cli/argparse.h"
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "output/json_out.h"
 #include "output/print.h"
 

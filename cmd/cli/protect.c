@@ -6,8 +6,8 @@
 
 #include "base/redact.h"
 #include "base/say.h"
-#include "client/guard.h"
-#include "client/librdkafka.h"
+#include "client/config/librdkafka.h"
+#include "client/guard/guard.h"
 #include "http/session.h"
 #include "output/print.h"
 

@@ -1,4 +1,4 @@
-/* The `protect` key of profiles: gives client/guard.h the protected clusters, asks its question and
+/* The `protect` key of profiles: gives client/guard/guard.h the protected clusters, asks its question and
  * reports its refusals, and likewise guards the sessions with a schema registry or Connect
  * (http/session.h). The profiles are read when a command first attempts a change.
  *

@@ -3,7 +3,7 @@
 #include "cmd/cli/confirm.h"
 #include "cmd/cli/output.h"
 
-#include "client/guard.h"
+#include "client/guard/guard.h"
 #include "output/print.h"
 
 void risks_propose_config(struct proposal *proposal, enum config_resource type, struct str resource,

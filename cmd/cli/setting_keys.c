@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "base/redact.h"
-#include "client/librdkafka.h"
+#include "client/config/librdkafka.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/providers.h"
-#include "client/librdkafka.h"
+#include "client/config/librdkafka.h"
 #include "schema/config.h"
 
 #include <inttypes.h>

@@ -12,7 +12,7 @@
 #define KAVKA_CMD_CLI_SIGNALS_H
 
 #include "client/client.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 
 #define SIGNALS_REPEAT_MS 1000
 /* With the remaining steps, less than the 10 s after which container runtimes send SIGKILL. */

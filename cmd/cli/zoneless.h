@@ -5,7 +5,7 @@
 
 #include "cmd/cli/command.h"
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 
 struct zoneless {
 	int64_t utc_ms, local_ms;

@@ -4,7 +4,7 @@
 #include "cmd/configs/configs_int.h"
 
 #include "base/uuid.h"
-#include "client/admin_configs.h"
+#include "client/admin/admin_configs.h"
 #include "output/escape.h"
 #include "output/json_out.h"
 #include "output/print.h"

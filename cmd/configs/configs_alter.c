@@ -5,9 +5,9 @@
 #include "cmd/configs/configs_int.h"
 
 #include "base/text_list.h"
-#include "client/admin.h"
-#include "client/admin_alter.h"
-#include "client/admin_configs.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_alter.h"
+#include "client/admin/admin_configs.h"
 #include "output/print.h"
 
 #include <stdio.h>

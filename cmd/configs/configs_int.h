@@ -7,7 +7,7 @@
 #include "cmd/cli/output.h"
 #include "cmd/cli/verb.h"
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "config/config.h"
 
 struct configs_args {

@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "base/units.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "output/json_out.h"
 #include "output/number_text.h"
 #include "output/print.h"

@@ -3,9 +3,9 @@
 #include "cmd/configs/configs_int.h"
 
 #include "base/mem.h"
-#include "client/admin.h"
-#include "client/admin_configs.h"
-#include "client/admin_group.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_configs.h"
+#include "client/admin/admin_group.h"
 #include "output/json_out.h"
 #include "output/print.h"
 

@@ -4,7 +4,7 @@
 #include "cmd/console/console_int.h"
 
 #include "base/mem.h"
-#include "client/guard.h"
+#include "client/guard/guard.h"
 #include "json/write.h"
 
 #include <inttypes.h>

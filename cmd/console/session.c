@@ -4,9 +4,9 @@
 #include "cmd/console/console_int.h"
 
 #include "base/near.h"
-#include "client/admin.h"
-#include "client/guard.h"
-#include "client/topics.h"
+#include "client/admin/admin.h"
+#include "client/admin/topics.h"
+#include "client/guard/guard.h"
 
 #include <string.h>
 

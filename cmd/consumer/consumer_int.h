@@ -15,8 +15,8 @@
 #include "cmd/consumer/printed.h"
 #include "cmd/consumer/writer.h"
 
-#include "client/consumer.h"
-#include "client/key_partition.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/key_partition.h"
 #include "format/collector.h"
 #include "range/place.h"
 #include "range/range.h"

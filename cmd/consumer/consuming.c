@@ -9,7 +9,7 @@
 #include "cmd/consumer/unprinted.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "format/table_format.h"
 #include "output/print.h"
 

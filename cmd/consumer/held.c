@@ -1,7 +1,7 @@
 #include "cmd/consumer/held.h"
 
-#include "client/open_txn.h"
-#include "client/peek.h"
+#include "client/admin/open_txn.h"
+#include "client/admin/peek.h"
 #include "output/print.h"
 #include "range/bounds.h"
 

@@ -5,7 +5,7 @@
 
 #include "cmd/cli/command.h"
 
-#include "client/config.h"
+#include "client/config/config.h"
 #include "range/place.h"
 
 struct consumer_args;
@@ -15,7 +15,7 @@ struct consumer_plan {
 	struct place until; /* PLACE_NONE: no end, except at `stop_ms` */
 	int64_t stop_ms;    /* of --offset e@TIME; -1: none */
 	bool is_snapshot;   /* ends with the records that exist at the start, at the latest */
-	const char *reset;  /* auto.offset.reset; NULL: unset, see client/consumer.h */
+	const char *reset;  /* auto.offset.reset; NULL: unset, see client/consumer/consumer.h */
 	const char *isolation_level;
 	const char *group; /* NULL: none, or a generated one */
 	bool assigns;      /* the partitions manually, and joins no group */

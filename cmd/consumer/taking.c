@@ -5,8 +5,8 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/admin.h"
-#include "client/admin_group.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_group.h"
 #include "output/print.h"
 #include "wire/errors.h"
 

@@ -1,6 +1,6 @@
 #include "cmd/consumer/unprinted.h"
 
-#include "client/admin_group.h"
+#include "client/admin/admin_group.h"
 #include "range/bounds.h"
 
 #include <inttypes.h>

@@ -4,7 +4,7 @@
 #define KAVKA_CMD_CONSUMER_WRITER_H
 
 #include "base/libuv.h"
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 
 struct writer {
 	bool is_async; /* else stdout cannot be polled, and writes block */

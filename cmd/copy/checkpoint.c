@@ -29,7 +29,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/offsets.h"
 #include "transfer/continuity.h"
 #include "transfer/group_list.h"

@@ -16,7 +16,7 @@
 #include "cmd/cli/connect.h"
 #include "cmd/copy/copying.h"
 
-#include "client/peek.h"
+#include "client/admin/peek.h"
 #include "format/json_record.h"
 #include "selector/grep.h"
 #include "transfer/continuity.h"

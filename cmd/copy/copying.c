@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/coord.h"
-#include "client/guard.h"
+#include "client/guard/guard.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

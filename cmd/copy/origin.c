@@ -23,7 +23,7 @@
 #include "cmd/copy/copy_int.h"
 
 #include "base/mem.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "wire/topic_name.h"
 
 #include <inttypes.h>

@@ -2,7 +2,7 @@
  * as one range, and all ranges in one round trip. */
 #include "cmd/copy/copy_int.h"
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 #include <stdlib.h>
 

@@ -9,7 +9,7 @@
  * trips, so if the cause was size, it is done only for a record larger than all before it. */
 #include "cmd/copy/copy_int.h"
 
-#include "client/rights.h"
+#include "client/admin/rights.h"
 
 #include <stdarg.h>
 #include <stdio.h>

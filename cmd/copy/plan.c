@@ -7,10 +7,10 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "transfer/continuity.h"
 #include "pattern/filter.h"
-#include "client/open_txn.h"
+#include "client/admin/open_txn.h"
 #include "range/bounds.h"
 #include "transfer/transfer.h"
 

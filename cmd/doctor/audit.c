@@ -3,7 +3,7 @@
 #include "cmd/doctor/doctor_int.h"
 
 #include "base/text_list.h"
-#include "client/admin_configs.h"
+#include "client/admin/admin_configs.h"
 #include "cluster/tally.h"
 #include "output/size_text.h"
 

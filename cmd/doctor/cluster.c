@@ -3,7 +3,7 @@
 #include "cmd/doctor/doctor_int.h"
 
 #include "base/clock.h"
-#include "client/admin_configs.h"
+#include "client/admin/admin_configs.h"
 #include "monitor/damage.h"
 #include "monitor/quorum_faults.h"
 

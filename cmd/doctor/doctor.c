@@ -4,7 +4,7 @@
 
 #include "base/host_port.h"
 #include "base/mem.h"
-#include "client/rights.h"
+#include "client/admin/rights.h"
 #include "output/print.h"
 
 #include <stdio.h>

@@ -8,7 +8,7 @@
 #include "cmd/cli/connect.h"
 #include "cmd/cli/output.h"
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "cluster/state.h"
 #include "net/probe.h"
 

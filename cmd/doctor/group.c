@@ -2,9 +2,9 @@
 #include "cmd/doctor/doctor_int.h"
 
 #include "base/clock.h"
-#include "client/admin_group.h"
+#include "client/admin/admin_group.h"
+#include "client/admin/peek.h"
 #include "client/partition_index.h"
-#include "client/peek.h"
 #include "monitor/age.h"
 #include "monitor/lag.h"
 

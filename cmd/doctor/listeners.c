@@ -2,7 +2,7 @@
  * tunnel option helps if not. */
 #include "cmd/doctor/doctor_int.h"
 
-#include "client/identity.h"
+#include "client/admin/identity.h"
 #include "output/escape.h"
 
 #include <string.h>

@@ -7,7 +7,7 @@
 #include "base/java_property.h"
 #include "base/mem.h"
 #include "base/redact.h"
-#include "client/librdkafka.h"
+#include "client/config/librdkafka.h"
 #include "output/json_out.h"
 #include "output/print.h"
 #include "tls/system_ca.h"

@@ -1,7 +1,7 @@
 /* Tiered storage as the brokers see it: do their uploads keep up? A backlog is measured twice. */
 #include "cmd/doctor/doctor_int.h"
 
-#include "client/admin_configs.h"
+#include "client/admin/admin_configs.h"
 #include "client/partition_index.h"
 #include "monitor/tiers.h"
 #include "output/size_text.h"

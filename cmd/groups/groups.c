@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "base/re2_regex.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "output/json_out.h"
 #include "output/print.h"
 

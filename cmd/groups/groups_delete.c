@@ -4,8 +4,8 @@
 
 #include "base/mem.h"
 #include "base/text_list.h"
-#include "client/admin.h"
-#include "client/guard.h"
+#include "client/admin/admin.h"
+#include "client/guard/guard.h"
 #include "output/json_out.h"
 #include "output/print.h"
 #include "output/table.h"

@@ -9,9 +9,9 @@
 #include "cmd/cli/verb.h"
 #include "cmd/groups/groups_print.h"
 
-#include "client/admin_group.h"
+#include "client/admin/admin_group.h"
+#include "client/admin/peek.h"
 #include "client/partition_index.h"
-#include "client/peek.h"
 #include "range/place.h"
 
 struct groups_args {

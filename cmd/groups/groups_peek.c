@@ -2,8 +2,8 @@
 #include "cmd/groups/groups_int.h"
 
 #include "base/mem.h"
-#include "client/admin.h"
-#include "client/open_txn.h"
+#include "client/admin/admin.h"
+#include "client/admin/open_txn.h"
 #include "format/table_format.h"
 #include "output/print.h"
 

@@ -2,7 +2,7 @@
 #ifndef KAVKA_CMD_GROUPS_PRINT_H
 #define KAVKA_CMD_GROUPS_PRINT_H
 
-#include "client/admin_group_view.h"
+#include "client/admin/admin_group_view.h"
 #include "monitor/age.h"
 #include "monitor/lag.h"
 

@@ -2,7 +2,7 @@
 #include "cmd/groups/groups_int.h"
 
 #include "base/mem.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "monitor/lag.h"
 #include "output/print.h"
 

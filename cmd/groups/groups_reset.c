@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/units.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/partition_index.h"
 #include "output/print.h"
 #include "range/bounds.h"

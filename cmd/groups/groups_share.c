@@ -3,7 +3,7 @@
 #include "cmd/groups/groups_int.h"
 
 #include "base/mem.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 
 #include "base/affix.h"
 #include "base/mem.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "output/print.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "cmd/cli/output.h"
 #include "cmd/groups/groups_print.h"
 
-#include "client/peek.h"
+#include "client/admin/peek.h"
 #include "output/escape.h"
 #include "output/json_out.h"
 #include "output/print.h"

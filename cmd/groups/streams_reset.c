@@ -9,8 +9,8 @@
 
 #include "base/mem.h"
 #include "base/text_list.h"
-#include "client/admin.h"
-#include "client/guard.h"
+#include "client/admin/admin.h"
+#include "client/guard/guard.h"
 #include "client/partition_index.h"
 #include "output/json_out.h"
 #include "output/print.h"

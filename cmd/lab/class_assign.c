@@ -13,11 +13,11 @@
 
 #include "base/order.h"
 #include "base/text_file.h"
-#include "client/acls.h"
-#include "client/admin.h"
-#include "client/producer.h"
-#include "client/replay.h"
-#include "client/topics.h"
+#include "client/admin/acls.h"
+#include "client/admin/admin.h"
+#include "client/admin/topics.h"
+#include "client/consumer/replay.h"
+#include "client/producer/producer.h"
 #include "output/print.h"
 
 #include <stdlib.h>

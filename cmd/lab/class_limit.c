@@ -4,9 +4,9 @@
 
 #include "base/clock.h"
 #include "base/text_list.h"
-#include "client/admin.h"
-#include "client/admin_alter.h"
-#include "client/admin_configs.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_alter.h"
+#include "client/admin/admin_configs.h"
 
 #include <poll.h>
 #include <string.h>

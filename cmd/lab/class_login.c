@@ -9,7 +9,7 @@
 
 #include "base/env.h"
 #include "base/text_file.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -4,8 +4,8 @@
 #include "cmd/lab/class_int.h"
 #include "cmd/lab/lesson_int.h"
 
-#include "client/admin.h"
-#include "client/admin_group.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_group.h"
 
 static struct str progress_group(struct arena *a, const char *user)
 {

@@ -2,7 +2,7 @@
 #include "cmd/lab/class_int.h"
 #include "cmd/lab/lesson_int.h"
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 #define HEALTH_TIMEOUT_MS 30000
 

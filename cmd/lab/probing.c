@@ -3,7 +3,7 @@
 #include "cmd/lab/secure.h"
 
 #include "base/clock.h"
-#include "client/admin_alter.h"
+#include "client/admin/admin_alter.h"
 #include "cluster/partition_state.h"
 #include "monitor/quorum_faults.h"
 #include "net/probe.h"

@@ -2,7 +2,7 @@
 #include "cmd/cli/connect.h"
 #include "cmd/lab/secure.h"
 
-#include "client/topics.h"
+#include "client/admin/topics.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 #include "cmd/lab/traffic_int.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "output/json_out.h"
 #include "output/print.h"
 

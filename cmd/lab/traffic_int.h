@@ -20,7 +20,7 @@
 
 #include "cmd/lab/lab_int.h"
 
-#include "client/config.h"
+#include "client/config/config.h"
 
 #define TRAFFIC_CLIENTS_MAX 32
 /* Of a name, topic or group; Kafka's limit for topics. Three of them fit into a request. */

@@ -1,6 +1,6 @@
 #include "cmd/migrate/migrate_int.h"
 
-#include "client/rights.h"
+#include "client/admin/rights.h"
 #include "output/print.h"
 #include "spec/spec.h"
 

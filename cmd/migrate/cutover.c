@@ -2,7 +2,7 @@
  * agree. */
 #include "cmd/migrate/migrate_int.h"
 
-#include "client/admin_group.h"
+#include "client/admin/admin_group.h"
 #include "output/json_out.h"
 #include "output/print.h"
 #include "transfer/configs.h"

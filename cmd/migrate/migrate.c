@@ -6,8 +6,8 @@
 #include "cmd/cli/name_prefix.h"
 #include "cmd/migrate/migrate_int.h"
 
-#include "client/admin.h"
-#include "client/guard.h"
+#include "client/admin/admin.h"
+#include "client/guard/guard.h"
 #include "output/print.h"
 #include "spec/spec.h"
 #include "transfer/retry.h"

@@ -4,8 +4,8 @@
 
 #include "base/map.h"
 #include "base/mem.h"
-#include "client/admin.h"
-#include "client/rights.h"
+#include "client/admin/admin.h"
+#include "client/admin/rights.h"
 #include "output/print.h"
 #include "spec/confine.h"
 #include "spec/protect.h"

@@ -11,7 +11,7 @@
 #include "base/java_date.h"
 #include "base/rng.h"
 #include "base/units.h"
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "output/json_out.h"
 #include "output/print.h"
 

@@ -7,9 +7,9 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/order.h"
-#include "client/admin.h"
-#include "client/producer.h"
-#include "client/topics.h"
+#include "client/admin/admin.h"
+#include "client/admin/topics.h"
+#include "client/producer/producer.h"
 #include "output/json_out.h"
 #include "output/print.h"
 

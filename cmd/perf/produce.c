@@ -10,7 +10,7 @@
 
 #include "base/clock.h"
 #include "base/uuid.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "output/json_out.h"
 #include "output/print.h"
 

@@ -6,7 +6,7 @@
 
 #include "cmd/producer/report.h"
 
-#include "client/config.h"
+#include "client/config/config.h"
 
 /* For a --line-reader that kavka lacks. Returns E_INVALID. */
 MUST_USE int producer_apache_refuse_reader(const char *name, struct err *err);

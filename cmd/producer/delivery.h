@@ -7,7 +7,7 @@
 #include "cmd/cli/command.h"
 #include "cmd/cli/progress.h"
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "format/record_reader.h"
 
 struct prompt;

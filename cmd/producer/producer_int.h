@@ -9,7 +9,7 @@
 #include "cmd/producer/policy.h"
 #include "cmd/producer/record_maker.h"
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 
 struct producer_args {
 	struct cluster_args cluster;

@@ -1,8 +1,8 @@
 #include "cmd/producer/producing.h"
 #include "cmd/producer/report.h"
 
-#include "client/admin.h"
-#include "client/rights.h"
+#include "client/admin/admin.h"
+#include "client/admin/rights.h"
 #include "output/print.h"
 #include "wire/errors.h"
 

@@ -1,7 +1,7 @@
 #include "cmd/producer/timestamps.h"
 #include "cmd/producer/producing.h"
 
-#include "client/admin_configs.h"
+#include "client/admin/admin_configs.h"
 #include "transfer/conflict.h"
 #include "transfer/retention_check.h"
 

@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "base/os/fd.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "json/incomplete.h"
 #include "output/print.h"
 

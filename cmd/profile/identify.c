@@ -4,7 +4,7 @@
 #include "cmd/cli/profile.h"
 #include "cmd/cli/protect.h"
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 #include <string.h>
 

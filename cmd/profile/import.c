@@ -6,7 +6,7 @@
 
 #include "auth/jaas.h"
 #include "base/host_port.h"
-#include "client/librdkafka.h"
+#include "client/config/librdkafka.h"
 #include "spec/tree.h"
 
 #include <ctype.h>

@@ -11,7 +11,7 @@
 #include "base/near.h"
 #include "base/redact.h"
 #include "base/say.h"
-#include "client/librdkafka.h"
+#include "client/config/librdkafka.h"
 #include "output/json_out.h"
 #include "output/print.h"
 

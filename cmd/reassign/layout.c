@@ -1,7 +1,7 @@
 #include "cmd/reassign/layout.h"
 
-#include "client/admin.h"
-#include "client/rights.h"
+#include "client/admin/admin.h"
+#include "client/admin/rights.h"
 #include "pattern/filter.h"
 
 #include <stdlib.h>

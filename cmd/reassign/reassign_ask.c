@@ -2,8 +2,8 @@
 #include "cmd/cli/kafka_error.h"
 #include "cmd/reassign/reassign_int.h"
 
-#include "client/admin.h"
-#include "client/admin_log_dirs.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_log_dirs.h"
 
 #include <string.h>
 

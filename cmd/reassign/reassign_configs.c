@@ -2,9 +2,9 @@
 #include "cmd/cli/kafka_error.h"
 #include "cmd/reassign/reassign_int.h"
 
-#include "client/admin.h"
-#include "client/admin_alter.h"
-#include "client/admin_configs.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_alter.h"
+#include "client/admin/admin_configs.h"
 
 /* Resources in one request; the controller takes 10,000 changed values. */
 #define RESOURCES_MAX 1000

@@ -2,7 +2,7 @@
  * into the planner's input, checks and shows the plan, and executes it. */
 #include "cmd/reassign/layout.h"
 
-#include "client/rights.h"
+#include "client/admin/rights.h"
 #include "output/print.h"
 #include "output/size_text.h"
 

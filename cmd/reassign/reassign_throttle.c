@@ -2,8 +2,8 @@
  * that they hold for. */
 #include "cmd/reassign/reassign_int.h"
 
-#include "client/admin.h"
-#include "client/rights.h"
+#include "client/admin/admin.h"
+#include "client/admin/rights.h"
 #include "output/print.h"
 
 #include <inttypes.h>

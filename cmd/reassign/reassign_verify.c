@@ -3,7 +3,7 @@
 #include "cmd/cli/kafka_error.h"
 #include "cmd/reassign/reassign_int.h"
 
-#include "client/admin_batch.h"
+#include "client/admin/admin_batch.h"
 #include "output/print.h"
 
 #include <stdlib.h>

@@ -14,9 +14,9 @@
 #include "cmd/reassign/reassign_int.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
-#include "client/admin_await.h"
-#include "client/admin_log_dirs.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_await.h"
+#include "client/admin/admin_log_dirs.h"
 #include "output/print.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "cmd/topics/topics_int.h"
 
 #include "base/units.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "output/json_out.h"
 #include "output/print.h"
 

@@ -6,7 +6,7 @@
 #include "base/calendar.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/admin_group.h"
+#include "client/admin/admin_group.h"
 #include "monitor/age.h"
 #include "monitor/last_write.h"
 #include "output/escape.h"

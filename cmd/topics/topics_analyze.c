@@ -9,8 +9,8 @@
 #include "cmd/topics/topics_int.h"
 
 #include "base/clock.h"
-#include "client/consumer.h"
-#include "client/open_txn.h"
+#include "client/admin/open_txn.h"
+#include "client/consumer/consumer.h"
 #include "output/print.h"
 #include "range/bounds.h"
 #include "wire/errors.h"

@@ -5,9 +5,9 @@
 #include "cmd/topics/topics_int.h"
 
 #include "base/mem.h"
-#include "client/admin.h"
-#include "client/admin_alter.h"
-#include "client/topics.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_alter.h"
+#include "client/admin/topics.h"
 #include "output/print.h"
 #include "pattern/filter.h"
 

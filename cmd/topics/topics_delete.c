@@ -4,8 +4,8 @@
 #include "cmd/topics/topics_int.h"
 
 #include "base/mem.h"
-#include "client/admin.h"
-#include "client/guard.h"
+#include "client/admin/admin.h"
+#include "client/guard/guard.h"
 #include "output/print.h"
 
 #include <string.h>

@@ -5,8 +5,8 @@
 
 #include "base/mem.h"
 #include "base/uuid.h"
-#include "client/admin.h"
-#include "client/admin_configs.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_configs.h"
 #include "config/config.h"
 #include "output/print.h"
 

@@ -8,7 +8,7 @@
 #include "cmd/cli/registry_opts.h"
 #include "cmd/cli/verb.h"
 
-#include "client/admin_batch.h"
+#include "client/admin/admin_batch.h"
 #include "client/partition_index.h"
 #include "cluster/partition_state.h"
 #include "monitor/tiers.h"

@@ -3,8 +3,8 @@
 #include "cmd/topics/topics_int.h"
 
 #include "base/near.h"
-#include "client/admin.h"
-#include "client/guard.h"
+#include "client/admin/admin.h"
+#include "client/guard/guard.h"
 #include "client/partition_index.h"
 #include "output/print.h"
 #include "pattern/filter.h"

@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "base/topic_partition.h"
-#include "client/admin_log_dirs.h"
+#include "client/admin/admin_log_dirs.h"
 #include "monitor/snapshot.h"
 #include "output/print.h"
 

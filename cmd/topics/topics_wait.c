@@ -3,9 +3,9 @@
 #include "cmd/topics/topics_int.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
-#include "client/admin_await.h"
-#include "client/admin_configs.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_await.h"
+#include "client/admin/admin_configs.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "cmd/transactions/transactions_int.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "output/json_out.h"
 #include "output/print.h"
 

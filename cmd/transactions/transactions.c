@@ -6,8 +6,8 @@
 #include "cmd/transactions/transactions_int.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
-#include "client/identity.h"
+#include "client/admin/admin.h"
+#include "client/admin/identity.h"
 #include "output/escape.h"
 #include "output/json_out.h"
 #include "output/print.h"

@@ -5,7 +5,7 @@
 #include "cmd/cli/connect.h"
 #include "cmd/cli/output.h"
 
-#include "client/admin_batch.h"
+#include "client/admin/admin_batch.h"
 
 struct transactions_args {
 	struct cluster_args cluster;

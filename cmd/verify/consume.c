@@ -8,7 +8,7 @@
 #include "cmd/verify/verify_int.h"
 
 #include "base/mem.h"
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "output/print.h"
 
 #include <inttypes.h>

@@ -8,7 +8,7 @@
 #include "cmd/verify/verify_int.h"
 
 #include "base/clock.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "output/print.h"
 
 #include <inttypes.h>

@@ -7,8 +7,8 @@
 #include "cmd/cli/signals.h"
 #include "cmd/verify/verify_int.h"
 
-#include "client/admin_alter.h"
-#include "client/consumer.h"
+#include "client/admin/admin_alter.h"
+#include "client/consumer/consumer.h"
 #include "output/print.h"
 
 #include <string.h>

@@ -4,7 +4,7 @@
 
 #include "cmd/cli/command.h"
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "output/json_out.h"
 
 extern const struct command cmd_verify_produce, cmd_verify_consume, cmd_verify_share;

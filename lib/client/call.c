@@ -6,7 +6,7 @@
  *	    -> FAILED		or served by the interceptor: to be told from the loop -> DONE */
 #define SAY_PLACE "client/call"
 #include "client/client_int.h"
-#include "client/guard_int.h"
+#include "client/guard/guard_int.h"
 
 #include "base/mem.h"
 #include "base/say.h"

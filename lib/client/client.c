@@ -6,7 +6,7 @@
 #include "base/host_port.h"
 #include "base/mem.h"
 #include "base/say.h"
-#include "client/login.h"
+#include "client/config/login.h"
 
 #include <stdio.h>
 #include <strings.h>

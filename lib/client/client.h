@@ -33,7 +33,7 @@
 #include "base/map.h"
 #include "base/timers.h"
 #include "base/uuid.h"
-#include "client/config.h"
+#include "client/config/config.h"
 #include "net/peer.h"
 #include "wire/api.h"
 #include "wire/codec.h"

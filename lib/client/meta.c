@@ -1,7 +1,7 @@
 /* Metadata: brokers, topics and who leads their partitions. */
 #define SAY_PLACE "client/meta"
 #include "client/client_int.h"
-#include "client/guard_int.h"
+#include "client/guard/guard_int.h"
 
 #include "base/mem.h"
 #include "base/say.h"

@@ -3,7 +3,7 @@
 #define KAVKA_CLIENT_OFFSETS_H
 
 #include "client/client.h"
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 
 /* ListOffsets: `offset` is the timestamp to look up, or a constant such as OFFSET_BEGINNING. */
 struct list_offsets_request *offsets_list(const struct client *c, struct arena *arena,

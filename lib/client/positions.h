@@ -3,7 +3,7 @@
 #ifndef KAVKA_CLIENT_POSITIONS_H
 #define KAVKA_CLIENT_POSITIONS_H
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 
 struct topic_positions {
 	struct str topic;

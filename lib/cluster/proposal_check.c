@@ -5,8 +5,8 @@
 #include "cluster/proposal.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
-#include "client/admin_group.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_group.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

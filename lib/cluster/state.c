@@ -1,8 +1,8 @@
 #include "cluster/state.h"
 
-#include "client/admin.h"
-#include "client/admin_configs.h"
-#include "client/admin_log_dirs.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_configs.h"
+#include "client/admin/admin_log_dirs.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -53,7 +53,7 @@ struct http_config {
 struct http_session;
 
 /* Called before each request that changes a service, on the session's thread. An error refuses the
- * request. `change` and `is_loss` are as for guard_announce() in client/guard.h. */
+ * request. `change` and `is_loss` are as for guard_announce() in client/guard/guard.h. */
 typedef int http_change_guard(const struct http_config *config, const char *change, bool is_loss,
 			      struct err *err);
 /* For all sessions; NULL removes it. Call it before threads start. */

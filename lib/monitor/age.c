@@ -1,7 +1,7 @@
 #include "monitor/age.h"
 
 #include "base/mem.h"
-#include "client/peek.h"
+#include "client/admin/peek.h"
 #include "output/json_out.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "monitor/backlog.h"
 
-#include "client/peek.h"
+#include "client/admin/peek.h"
 #include "client/positions.h"
 #include "monitor/lag.h"
 

@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "base/say.h"
-#include "client/admin.h"
-#include "client/topics.h"
+#include "client/admin/admin.h"
+#include "client/admin/topics.h"
 #include "monitor/quorum_faults.h"
 #include "monitor/safe_stop.h"
 #include "monitor/snapshot.h"

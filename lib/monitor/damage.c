@@ -1,7 +1,7 @@
 #include "monitor/damage.h"
 
 #include "base/mem.h"
-#include "client/admin_log_dirs.h"
+#include "client/admin/admin_log_dirs.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "monitor/group_poll.h"
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 static int group_error(struct poller *p, struct str id, int code, struct err *err)
 {

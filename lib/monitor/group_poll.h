@@ -2,7 +2,7 @@
 #ifndef KAVKA_MONITOR_GROUP_POLL_H
 #define KAVKA_MONITOR_GROUP_POLL_H
 
-#include "client/admin_group.h"
+#include "client/admin/admin_group.h"
 #include "monitor/poller.h"
 
 /* Completes a group that has its id and, if known, its likely type. The coordinator must be a

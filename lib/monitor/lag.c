@@ -2,7 +2,7 @@
 
 #include "base/mem.h"
 #include "base/topic_partition.h"
-#include "client/admin_group_view.h"
+#include "client/admin/admin_group_view.h"
 #include "output/json_out.h"
 
 #include <inttypes.h>

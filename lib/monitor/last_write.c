@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "monitor/age.h"
 
 /* 2011-01-01. An earlier timestamp is typically in seconds, or the time of a historical event. */

@@ -6,7 +6,7 @@
 #ifndef KAVKA_MONITOR_LAST_WRITE_H
 #define KAVKA_MONITOR_LAST_WRITE_H
 
-#include "client/peek.h"
+#include "client/admin/peek.h"
 
 /* A topic has the highest status of its partitions. */
 enum last_write_status {

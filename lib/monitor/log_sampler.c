@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "monitor/sampler.h"
 
 #include <stdlib.h>

@@ -1,11 +1,11 @@
 #include "monitor/poller.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
-#include "client/admin_log_dirs.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_log_dirs.h"
+#include "client/admin/rights.h"
 #include "client/offsets.h"
 #include "client/positions.h"
-#include "client/rights.h"
 #include "monitor/damage.h"
 
 /* Beyond request.timeout.ms: so that a silent connection is closed first. */

@@ -7,7 +7,7 @@
 #ifndef KAVKA_MONITOR_POLLER_H
 #define KAVKA_MONITOR_POLLER_H
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "client/partition_index.h"
 #include "wire/acl.h"
 

@@ -2,8 +2,8 @@
 
 #include "base/clock.h"
 #include "base/text_list.h"
-#include "client/admin.h"
-#include "client/admin_log_dirs.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_log_dirs.h"
 #include "cluster/proposal.h"
 #include "monitor/quorum_faults.h"
 

@@ -10,7 +10,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/peek.h"
+#include "client/admin/peek.h"
 #include "wire/acl.h"
 
 #include <stdlib.h>

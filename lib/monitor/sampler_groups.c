@@ -2,7 +2,7 @@
  * its own, so that a silent broker does not delay the others. */
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/admin_group.h"
+#include "client/admin/admin_group.h"
 #include "monitor/sampler_int.h"
 
 #include <stdlib.h>

@@ -4,8 +4,8 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/admin_configs.h"
-#include "client/consumer.h"
+#include "client/admin/admin_configs.h"
+#include "client/consumer/consumer.h"
 #include "wire/config_resource.h"
 
 #include <stdlib.h>

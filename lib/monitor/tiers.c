@@ -1,6 +1,6 @@
 #include "monitor/tiers.h"
 
-#include "client/admin_log_dirs.h"
+#include "client/admin/admin_log_dirs.h"
 #include "output/json_out.h"
 
 struct call tiers_call(int32_t broker_id)

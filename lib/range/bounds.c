@@ -11,7 +11,7 @@
 
 #include "base/clock.h"
 #include "base/say.h"
-#include "client/peek.h"
+#include "client/admin/peek.h"
 #include "wire/errors.h"
 
 #define PROBE_WINDOW_BYTES (2 * BATCH_MARKER_BYTES)

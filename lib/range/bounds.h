@@ -14,7 +14,7 @@
 #ifndef KAVKA_RANGE_BOUNDS_H
 #define KAVKA_RANGE_BOUNDS_H
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "range/place.h"
 
 #define BOUNDS_NO_END INT64_MAX

@@ -3,7 +3,7 @@
 #ifndef KAVKA_RANGE_RANGE_H
 #define KAVKA_RANGE_RANGE_H
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "range/partition_key.h"
 #include "range/place.h"
 

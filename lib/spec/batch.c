@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "base/near.h"
-#include "client/guard.h"
+#include "client/guard/guard.h"
 
 /* Half of the 10,000 metadata records that Apache Kafka allows one request to produce. */
 #define BATCH_RECORDS_MAX 5000

@@ -1,8 +1,8 @@
 #include "spec/confine.h"
 
 #include "base/mem.h"
-#include "client/admin_group.h"
-#include "client/rights.h"
+#include "client/admin/admin_group.h"
+#include "client/admin/rights.h"
 #include "spec/spec_int.h"
 
 #include <stdlib.h>

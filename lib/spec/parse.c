@@ -4,7 +4,7 @@
 #include "base/near.h"
 #include "base/text_list.h"
 #include "base/units.h"
-#include "client/acls.h"
+#include "client/admin/acls.h"
 #include "pattern/filter.h"
 
 #include <math.h>

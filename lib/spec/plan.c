@@ -2,8 +2,8 @@
 #include "spec/plan.h"
 #include "spec/reader.h"
 
-#include "client/acls.h"
-#include "client/rights.h"
+#include "client/admin/acls.h"
+#include "client/admin/rights.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 #include "spec/protect.h"
 
-#include "client/rights.h"
+#include "client/admin/rights.h"
 #include "spec/spec_int.h"
 
 #include <stdlib.h>

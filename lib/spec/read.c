@@ -1,9 +1,9 @@
 /* Reads a spec from a cluster. */
 #include "spec/reader.h"
 
-#include "client/acls.h"
-#include "client/admin.h"
-#include "client/rights.h"
+#include "client/admin/acls.h"
+#include "client/admin/admin.h"
+#include "client/admin/rights.h"
 #include "pattern/filter.h"
 
 /* A topic name that only a wildcard ACL matches. */

@@ -1,10 +1,10 @@
 /* Source: ConfigHelper.scala, ClientQuotasImage.java */
 #include "spec/reader.h"
 
-#include "client/acls.h"
-#include "client/admin.h"
-#include "client/admin_configs.h"
-#include "client/rights.h"
+#include "client/admin/acls.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_configs.h"
+#include "client/admin/rights.h"
 #include "cluster/partition_state.h"
 #include "pattern/filter.h"
 

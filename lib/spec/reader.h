@@ -3,7 +3,7 @@
 #ifndef KAVKA_SPEC_READER_H
 #define KAVKA_SPEC_READER_H
 
-#include "client/admin_batch.h"
+#include "client/admin/admin_batch.h"
 #include "spec/spec_int.h"
 
 struct reader {

@@ -2,7 +2,7 @@
 #include "spec/spec_int.h"
 
 #include "base/mem.h"
-#include "client/acls.h"
+#include "client/admin/acls.h"
 #include "output/number_text.h"
 
 #include <math.h>

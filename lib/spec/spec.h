@@ -180,7 +180,7 @@ struct spec_query {
 	 * of one. */
 	bool is_for_pruning;
 	bool skips_topic_configs;
-	bool fails_fast; /* unavailable brokers are left out, as in client/admin_batch.h */
+	bool fails_fast; /* unavailable brokers are left out, as in client/admin/admin_batch.h */
 	const struct filter *ignored;         /* topics that may well be hidden; may be NULL */
 	const struct spec_progress *progress; /* may be NULL */
 	/* Drops other topics before their configs are read, but not their ACLs; may be NULL. */
@@ -287,7 +287,7 @@ void spec_plan_fini(struct spec_plan *plan);
 MUST_USE int spec_apply(struct spec_plan *plan, struct client *client,
 			const struct spec_progress *progress, struct err *err);
 
-/* Before spec_apply(): has client/guard.h check the requests of all steps at once, so that a
+/* Before spec_apply(): has client/guard/guard.h check the requests of all steps at once, so that a
  * protected cluster refuses or prompts before the first change. */
 MUST_USE int spec_guard(struct spec_plan *plan, struct client *client, struct err *err);
 

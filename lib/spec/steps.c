@@ -10,9 +10,9 @@
  * may alter ACLs, so they are last, in as few requests as is safe (order.c). */
 #include "spec/plan.h"
 
-#include "client/acls.h"
-#include "client/admin_alter.h"
-#include "client/topics.h"
+#include "client/admin/acls.h"
+#include "client/admin/admin_alter.h"
+#include "client/admin/topics.h"
 
 #include <stdlib.h>
 

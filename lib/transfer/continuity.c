@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/peek.h"
+#include "client/admin/peek.h"
 #include "transfer/reader.h"
 #include "transfer/relay.h"
 

@@ -4,7 +4,7 @@
 #ifndef KAVKA_TRANSFER_CONTINUITY_H
 #define KAVKA_TRANSFER_CONTINUITY_H
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "wire/record_digest.h"
 
 /* The progress in a source partition. */

@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/java_hash.h"
 #include "base/mem.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 #include <strings.h>
 

@@ -2,7 +2,7 @@
 #ifndef KAVKA_TRANSFER_GROUP_LIST_H
 #define KAVKA_TRANSFER_GROUP_LIST_H
 
-#include "client/admin_group.h"
+#include "client/admin/admin_group.h"
 #include "transfer/transfer.h"
 
 struct listed_group {

@@ -11,7 +11,7 @@
 #include "transfer/transfer_int.h"
 
 #include "base/mem.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 #include <stdlib.h>
 

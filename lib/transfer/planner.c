@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "cluster/partition_state.h"
 #include "transfer/retry.h"
 

@@ -9,7 +9,7 @@
 #ifndef KAVKA_TRANSFER_PLANNER_H
 #define KAVKA_TRANSFER_PLANNER_H
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 
 struct planned_part {
 	int64_t log_start_offset, high_watermark;

@@ -15,7 +15,7 @@
 #ifndef KAVKA_TRANSFER_READER_H
 #define KAVKA_TRANSFER_READER_H
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "client/partition_index.h"
 
 struct span {

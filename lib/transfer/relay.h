@@ -10,7 +10,7 @@
 #ifndef KAVKA_TRANSFER_RELAY_H
 #define KAVKA_TRANSFER_RELAY_H
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 
 /* Smaller batches are merged. Only a compressed one costs more than a copy to rebuild. */
 #define RELAY_PLAIN_BYTES_MIN ((size_t)64 * 1024)

@@ -10,7 +10,7 @@
 #include "transfer/transfer_int.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "transfer/target_facts.h"
 #include "transfer/targets.h"
 

@@ -4,8 +4,8 @@
 #include "transfer/transfer_int.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
-#include "client/open_txn.h"
+#include "client/admin/admin.h"
+#include "client/admin/open_txn.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

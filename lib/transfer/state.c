@@ -19,7 +19,7 @@
 
 #include "base/affix.h"
 #include "base/mem.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 #define POLL_MS 1000
 #define CLAIM_TAG 'R'

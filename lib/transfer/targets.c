@@ -1,9 +1,9 @@
 #include "transfer/targets.h"
 
 #include "base/text_list.h"
-#include "client/admin.h"
-#include "client/admin_configs.h"
-#include "client/topics.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_configs.h"
+#include "client/admin/topics.h"
 #include "wire/config_resource.h"
 
 #include <stdio.h>

@@ -24,9 +24,9 @@
 #ifndef KAVKA_TRANSFER_TRANSFER_H
 #define KAVKA_TRANSFER_TRANSFER_H
 
+#include "client/admin/rights.h"
 #include "client/client.h"
-#include "client/consumer.h"
-#include "client/rights.h"
+#include "client/consumer/consumer.h"
 #include "transfer/continuity.h"
 #include "wire/batch.h"
 

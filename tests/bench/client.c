@@ -11,8 +11,8 @@
  *
  * `consume` assigns itself the partitions, because the baseline has no groups. `share` joins the
  * share group of group.id. Each prints one JSON line; any error ends it with status 1. */
-#include "client/consumer.h"
-#include "client/producer.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/producer.h"
 #include "measure.h"
 
 #include "base/mem.h"

@@ -3,10 +3,10 @@
 
 #include "base/arena.h"
 #include "base/say.h"
-#include "client/admin.h"
-#include "client/admin_group.h"
-#include "client/consumer.h"
-#include "client/producer.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_group.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/producer.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 #define LEAVE_TIMEOUT_MS 3000
 /* The backoff before rejoining after an error. */

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "base/os/condition.h"
 #include "base/say.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "cmd/connect/plugin.h"
 #include "cmd/connect/worker/obsolete_keys.h"
 

@@ -9,7 +9,7 @@
 #ifndef KAVKA_CMD_CONNECT_HERDER_HERDER_INT_H
 #define KAVKA_CMD_CONNECT_HERDER_HERDER_INT_H
 
-#include "client/classic.h"
+#include "client/consumer/classic.h"
 #include "cmd/connect/herder/assignor.h"
 #include "cmd/connect/herder/config_state.h"
 #include "cmd/connect/herder/herder.h"

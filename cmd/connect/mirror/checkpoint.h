@@ -2,7 +2,7 @@
 #ifndef KAVKA_CMD_CONNECT_MIRROR_CHECKPOINT_H
 #define KAVKA_CMD_CONNECT_MIRROR_CHECKPOINT_H
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "cmd/connect/mirror/flow.h"
 
 #define MIRROR_GROUPS_KEY "task.assigned.groups"

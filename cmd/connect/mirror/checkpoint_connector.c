@@ -1,6 +1,6 @@
 /* MirrorCheckpointConnector: divides the groups that have offsets in replicated topics among its
  * tasks. Source: MirrorCheckpointConnector.java, MirrorCheckpointConfig.java. */
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "cmd/connect/mirror/checkpoint.h"
 #include "transfer/group_list.h"
 

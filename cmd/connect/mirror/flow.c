@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "base/text_list.h"
-#include "client/topics.h"
+#include "client/admin/topics.h"
 
 #include <inttypes.h>
 #include <stdio.h>

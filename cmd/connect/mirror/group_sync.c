@@ -4,7 +4,7 @@
  * committed: otherwise the group has consumed on the target. The coordinator rejects the commit
  * while a group has members, so those need no check. */
 #include "base/topic_partition.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/positions.h"
 #include "cmd/connect/mirror/checkpoint.h"
 #include "transfer/group_list.h"

@@ -5,13 +5,13 @@
 #define SAY_PLACE "connect/mirror"
 #include "base/mem.h"
 #include "base/say.h"
-#include "client/acls.h"
-#include "client/admin.h"
-#include "client/topics.h"
+#include "client/admin/acls.h"
+#include "client/admin/admin.h"
+#include "client/admin/topics.h"
 #include "cmd/connect/mirror/source.h"
 #include "transfer/targets.h"
 
-#include "client/admin_alter.h"
+#include "client/admin/admin_alter.h"
 
 #define ACLS_CHUNK_MAX 1000
 

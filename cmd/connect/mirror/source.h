@@ -2,8 +2,8 @@
 #ifndef KAVKA_CMD_CONNECT_MIRROR_SOURCE_H
 #define KAVKA_CMD_CONNECT_MIRROR_SOURCE_H
 
-#include "client/consumer.h"
-#include "client/producer.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/producer.h"
 #include "cmd/connect/mirror/flow.h"
 
 #define MIRROR_PARTITIONS_KEY "task.assigned.partitions"

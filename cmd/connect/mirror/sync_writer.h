@@ -6,7 +6,7 @@
 #ifndef KAVKA_CMD_CONNECT_MIRROR_SYNC_WRITER_H
 #define KAVKA_CMD_CONNECT_MIRROR_SYNC_WRITER_H
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "cmd/connect/mirror/flow.h"
 
 struct sync_writer;

@@ -9,7 +9,7 @@
 #ifndef KAVKA_CMD_CONNECT_WORKER_PIPELINE_H
 #define KAVKA_CMD_CONNECT_WORKER_PIPELINE_H
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "cmd/connect/worker/task.h"
 
 /* Why a record could not be processed. */

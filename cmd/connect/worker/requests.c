@@ -1,7 +1,7 @@
 /* The herder's requests to the worker about a connector, each on its own thread: probes, fencing,
  * and the REST API's offsets (KIP-875). Source: Worker.java, SinkUtils.java. */
-#include "client/admin.h"
-#include "client/admin_group.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_group.h"
 #include "client/positions.h"
 #include "cmd/connect/worker/offset_store.h"
 

@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "base/say.h"
-#include "client/admin.h"
-#include "client/replay.h"
+#include "client/admin/admin.h"
+#include "client/consumer/replay.h"
 #include "cmd/connect/worker/config.h"
 
 #define RETRY_BACKOFF_MS 100

@@ -15,7 +15,7 @@
 #ifndef KAVKA_CMD_CONNECT_WORKER_TOPIC_LOG_H
 #define KAVKA_CMD_CONNECT_WORKER_TOPIC_LOG_H
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 
 struct topic_log;
 

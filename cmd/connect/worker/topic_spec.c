@@ -3,8 +3,8 @@
 
 #include "base/clock.h"
 #include "base/say.h"
-#include "client/admin.h"
-#include "client/topics.h"
+#include "client/admin/admin.h"
+#include "client/admin/topics.h"
 #include "transfer/targets.h"
 
 #include <strings.h>

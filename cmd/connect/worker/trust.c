@@ -1,6 +1,6 @@
 #include "cmd/connect/worker/trust.h"
 
-#include "client/config.h"
+#include "client/config/config.h"
 
 #include <string.h>
 #include <strings.h>

@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/openssl.h"
 #include "base/say.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -21,7 +21,7 @@
 #ifndef KAVKA_CMD_REGISTRY_SERVER_JOURNAL_H
 #define KAVKA_CMD_REGISTRY_SERVER_JOURNAL_H
 
-#include "client/replay.h"
+#include "client/consumer/replay.h"
 #include "cmd/registry/server/state.h"
 
 struct journal {

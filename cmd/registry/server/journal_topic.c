@@ -2,9 +2,9 @@
 #include "cmd/registry/server/journal.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
-#include "client/admin_configs.h"
-#include "client/topics.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_configs.h"
+#include "client/admin/topics.h"
 
 #include <stdlib.h>
 

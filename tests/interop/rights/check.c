@@ -1,5 +1,5 @@
 /* rights_check SERVER < "RESOURCE OPERATION NAME" lines: prints the result of rights_check(). */
-#include "client/rights.h"
+#include "client/admin/rights.h"
 
 #include <stdio.h>
 

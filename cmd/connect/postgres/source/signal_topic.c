@@ -8,7 +8,7 @@
 #include "cmd/connect/postgres/source/source_int.h"
 
 #include "base/clock.h"
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 
 /* The most signal records per poll, after which streaming continues. */
 #define POLL_RECORDS_MAX 1000

@@ -1,7 +1,7 @@
 #ifndef KAVKA_TESTS_GROUPS_FAILED_LOOKUP_H
 #define KAVKA_TESTS_GROUPS_FAILED_LOOKUP_H
 
-#include "client/admin_group_view.h"
+#include "client/admin/admin_group_view.h"
 
 /* A group that is at offset 3 of t-0, and whose coordinator reports an error for t-1. */
 static inline struct group_view failed_lookup(struct arena *a, enum group_type type)

@@ -8,7 +8,7 @@
 /* NOLINTNEXTLINE(bugprone-suspicious-include) */
 #include "cmd/topics/topics_sizes.c"
 /* NOLINTNEXTLINE(bugprone-suspicious-include) */
-#include "client/admin_log_dirs.c"
+#include "client/admin/admin_log_dirs.c"
 
 static struct describe_log_dirs_response responses[2];
 

@@ -10,7 +10,7 @@
 #include "unit/lib/client/mock.h"
 
 #include "base/say.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/client_int.h"
 
 static int call(struct client *c, struct target to, int16_t key, const void *request,

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "client/consumer_int.h"
+#include "client/consumer/consumer_int.h"
 #include "client/offsets.h"
 #include "client/positions.h"
 

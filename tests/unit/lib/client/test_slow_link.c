@@ -5,8 +5,8 @@
 #include "unit/lib/client/mock.h"
 
 #include "base/os/os.h"
-#include "client/consumer_int.h"
-#include "client/producer_int.h"
+#include "client/consumer/consumer_int.h"
+#include "client/producer/producer_int.h"
 #include "net/conn_int.h"
 
 #define WAIT_MS 60000

@@ -1,0 +1,29 @@
+/* Lists of ACLs: their order, their names as people type them, and the requests that carry them.
+ * Results are in `arena` and borrow the strings of the arguments. */
+#ifndef KAVKA_CLIENT_ADMIN_ACLS_H
+#define KAVKA_CLIENT_ADMIN_ACLS_H
+
+#include "wire/acl.h"
+#include "wire/messages.h"
+
+/* The filter that matches every ACL. */
+#define ACL_FILTER_ALL \
+	((struct acl){.resource_type = ACL_ANY_RESOURCE, .pattern_type = ACL_ANY_PATTERN})
+
+/* For qsort() and bsearch(): by resource, principal, permission, operation and host. */
+int acl_order(const void *a, const void *b);
+
+/* Whether `text` spells `name`: "DescribeConfigs" and "describe-configs" are DESCRIBE_CONFIGS. */
+bool acl_name_is(const char *name, struct str text);
+
+/* In filters, an operation or permission of 0 matches any. */
+struct describe_acls_request *acls_describe_request(struct arena *arena, const struct acl *filter);
+struct create_acls_request *acls_create_request(struct arena *arena, const struct acl *acls,
+						size_t count);
+struct delete_acls_request *acls_delete_request(struct arena *arena, const struct acl *filters,
+						size_t count);
+
+/* One entry of a DescribeAcls response. */
+struct acl acls_described(const struct describe_acls_response_resource *resource, int32_t index);
+
+#endif

@@ -1,0 +1,50 @@
+#include "client/admin/admin_log_dirs.h"
+
+#include "client/admin/admin.h"
+#include "client/positions.h"
+
+struct call admin_log_dirs_call(int32_t broker_id)
+{
+	static const struct describe_log_dirs_request all = {.topics_count = -1};
+
+	return (struct call){
+		.target = TO_NODE(broker_id),
+		.api_key = API_DESCRIBE_LOG_DIRS,
+		.request = &all,
+	};
+}
+
+const struct describe_log_dirs_request *
+admin_log_dirs_request(struct arena *arena, const struct position *partitions, size_t count)
+{
+	struct describe_log_dirs_request *request = WIRE_NEW(arena, describe_log_dirs_request);
+	struct topic_positions *topics;
+
+	if (count == 0)
+		return request;
+	request->topics_count = positions_by_topic(arena, partitions, count, &topics);
+	request->topics = WIRE_ARRAY(arena, describe_log_dirs_request_describable_log_dir_topic,
+				     request->topics_count);
+	for (int32_t i = 0; i < request->topics_count; i++) {
+		request->topics[i].topic = topics[i].topic;
+		request->topics[i].partitions = topics[i].partitions;
+		request->topics[i].partitions_count = topics[i].count;
+	}
+	return request;
+}
+
+int admin_log_dirs_await(struct admin_batch *b, struct call *call, struct err *err)
+{
+	int code, rc = admin_batch_await(b, call, err);
+	const struct describe_log_dirs_response *response = call->response;
+
+	if (rc < 0)
+		return rc;
+	code = response->error_code;
+	/* Before version 3, a denial is an empty list. */
+	if (call->version < 3 && response->results_count == 0)
+		code = KERR_CLUSTER_AUTHORIZATION_FAILED;
+	if (code == KERR_NONE)
+		return 0;
+	return admin_error(err, code, STR_NULL, "broker %d", call->target.node_id);
+}

@@ -1,0 +1,20 @@
+/* DescribeLogDirs: a broker's log directories and the sizes of the replicas in them.
+ * Source: KafkaAdminClient.describeLogDirs(). */
+#ifndef KAVKA_CLIENT_ADMIN_ADMIN_LOG_DIRS_H
+#define KAVKA_CLIENT_ADMIN_ADMIN_LOG_DIRS_H
+
+#include "client/admin/admin_batch.h"
+#include "client/consumer/consumer.h"
+
+/* A call for all replicas on the broker. */
+struct call admin_log_dirs_call(int32_t broker_id);
+/* A request for the replicas of these partitions; with none, for the directories alone. It is in
+ * `arena` and borrows the topic names. */
+const struct describe_log_dirs_request *
+admin_log_dirs_request(struct arena *arena, const struct position *partitions, size_t count);
+
+/* As admin_batch_await(), and E_KAFKA if the broker has refused the request. A directory's own
+ * error is in the response. */
+MUST_USE int admin_log_dirs_await(struct admin_batch *b, struct call *call, struct err *err);
+
+#endif

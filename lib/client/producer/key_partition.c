@@ -1,0 +1,43 @@
+#include "client/producer/key_partition.h"
+
+#include "wire/murmur2.h"
+
+#include <stdlib.h>
+#include <zlib.h>
+
+#define FNV_OFFSET_BASIS UINT32_C(2166136261)
+#define FNV_PRIME UINT32_C(16777619)
+
+int key_partitioner_parse(const char *word, enum key_partitioner *out, struct err *err)
+{
+	if (strcmp(word, "java") == 0)
+		*out = KEY_PARTITIONER_JAVA;
+	else if (strcmp(word, "librdkafka") == 0)
+		*out = KEY_PARTITIONER_LIBRDKAFKA;
+	else if (strcmp(word, "sarama") == 0)
+		*out = KEY_PARTITIONER_SARAMA;
+	else
+		return err_set(err, E_USAGE,
+			       "--partitioner: '%s' is not one of java, librdkafka, sarama", word);
+	return 0;
+}
+
+static uint32_t fnv1a(struct str key)
+{
+	uint32_t hash = FNV_OFFSET_BASIS;
+
+	for (size_t i = 0; i < key.len; i++)
+		hash = (hash ^ (uint8_t)key.data[i]) * FNV_PRIME;
+	return hash;
+}
+
+int32_t key_partition(enum key_partitioner partitioner, struct str key, int32_t partition_count)
+{
+	assert(partition_count > 0);
+	if (partitioner == KEY_PARTITIONER_LIBRDKAFKA)
+		return (int32_t)(crc32(0, (const Bytef *)key.data, (uInt)key.len) %
+				 (uint32_t)partition_count);
+	if (partitioner == KEY_PARTITIONER_SARAMA)
+		return abs((int32_t)fnv1a(key) % partition_count);
+	return murmur2_partition(key.data, key.len, partition_count);
+}
