@@ -1,8 +1,8 @@
 /* api-versions: which requests each broker takes, and in which versions
  * (kafka-broker-api-versions). */
-#include "cmd/cli/connect.h"
+#include "cmd/cli/admin/node_versions.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/kafka_error.h"
-#include "cmd/cli/node_versions.h"
 
 #include "output/print.h"
 

@@ -1,7 +1,7 @@
 /* broker: run a broker (kafka-server-start). */
 #include "cmd/cli/command.h"
-#include "cmd/cli/daemon.h"
-#include "cmd/cli/registry_child.h"
+#include "cmd/cli/process/daemon.h"
+#include "cmd/cli/process/registry_child.h"
 
 #include "base/host_port.h"
 #include "base/os/allocator.h"

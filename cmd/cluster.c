@@ -1,10 +1,10 @@
 /* cluster: the id of a cluster, its nodes, and forgetting one that is gone (kafka-cluster). */
+#include "cmd/cli/admin/node_versions.h"
+#include "cmd/cli/admin/risks.h"
 #include "cmd/cli/argparse.h"
 #include "cmd/cli/kafka_error.h"
-#include "cmd/cli/node_versions.h"
-#include "cmd/cli/notice.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/risks.h"
+#include "cmd/cli/records/notice.h"
 #include "cmd/cli/subcommands.h"
 
 #include "client/admin/admin.h"

@@ -1,12 +1,12 @@
 /* delete-records and topics purge: delete the records of partitions before an offset
  * (kafka-delete-records). */
-#include "cmd/cli/confirm.h"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/admin/risks.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/risks.h"
+#include "cmd/cli/records/zoneless.h"
 #include "cmd/cli/subcommands.h"
-#include "cmd/cli/zoneless.h"
+#include "cmd/cli/terminal/confirm.h"
 
 #include "base/clock.h"
 #include "base/mem.h"

@@ -1,8 +1,8 @@
 /* elect: have leaders of partitions elected (kafka-leader-election). */
-#include "cmd/cli/connect.h"
+#include "cmd/cli/admin/risks.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/risks.h"
 
 #include "base/text_file.h"
 #include "base/text_list.h"

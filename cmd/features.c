@@ -1,6 +1,6 @@
 /* features: what the nodes of a cluster support, and which levels it uses (kafka-features). */
+#include "cmd/cli/admin/feature_levels.h"
 #include "cmd/cli/argparse.h"
-#include "cmd/cli/feature_levels.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
 

@@ -1,6 +1,6 @@
 /* log-dirs: what lies in the directories of brokers (kafka-log-dirs). */
 #include "cmd/cli/argparse.h"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
 

@@ -1,8 +1,8 @@
 /* offsets: where partitions begin and end, or are at a time (kafka-get-offsets). */
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/zoneless.h"
+#include "cmd/cli/records/zoneless.h"
 
 #include "base/clock.h"
 #include "base/mem.h"

@@ -2,9 +2,9 @@
  *
  * Brokers repair each other without this command. Only the decision to accept the loss of records
  * is left to the operator. */
-#include "cmd/cli/confirm.h"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/terminal/confirm.h"
 
 #include "base/mem.h"
 #include "client/admin/admin.h"

@@ -5,8 +5,8 @@
  * compares them as far as all replicas have them committed: they must end at the same offsets and
  * have the same checksums, which must match their contents. The next round continues after the last
  * compared batch, or after the records that a replica has only in tiered storage. */
-#include "cmd/cli/connect.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/process/signals.h"
 
 #include "base/clock.h"
 #include "base/order.h"

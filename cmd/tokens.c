@@ -1,6 +1,6 @@
 /* tokens: create, renew, expire or describe delegation tokens (kafka-delegation-tokens).
  * Source: tools/src/main/java/org/apache/kafka/tools/DelegationTokenCommand.java */
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/verb.h"

@@ -1,8 +1,8 @@
 /* wait: blocks until conditions on a cluster hold (monitor/conditions.h). */
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/progress.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/terminal/progress.h"
 
 #include "base/clock.h"
 #include "base/units.h"

@@ -1,7 +1,7 @@
 /* acls: list, add and remove access control lists (kafka-acls). */
 #include "cmd/acls/acls_int.h"
-#include "cmd/cli/connect_zookeeper.h"
-#include "cmd/cli/confirm.h"
+#include "cmd/cli/connection/connect_zookeeper.h"
+#include "cmd/cli/terminal/confirm.h"
 #include "cmd/cli/kafka_error.h"
 
 #include "base/mem.h"

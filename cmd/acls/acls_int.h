@@ -3,7 +3,7 @@
 #ifndef KAVKA_CMD_ACLS_ACLS_INT_H
 #define KAVKA_CMD_ACLS_ACLS_INT_H
 
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/verb.h"
 

@@ -3,7 +3,7 @@
 #ifndef KAVKA_CMD_API_INT_H
 #define KAVKA_CMD_API_INT_H
 
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
 
 #include "wire/api.h"

@@ -1,10 +1,10 @@
 /* apply: makes a cluster match configuration files. */
 #include "cmd/apply/apply_int.h"
-#include "cmd/cli/config_words.h"
-#include "cmd/cli/confirm.h"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/admin/config_words.h"
+#include "cmd/cli/admin/risks.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/risks.h"
+#include "cmd/cli/terminal/confirm.h"
 
 #include "client/guard/guard.h"
 #include "output/print.h"

@@ -3,7 +3,7 @@
 #define KAVKA_CMD_APPLY_APPLY_INT_H
 
 #include "cmd/cli/command.h"
-#include "cmd/cli/progress.h"
+#include "cmd/cli/terminal/progress.h"
 
 #include "spec/spec.h"
 

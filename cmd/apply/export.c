@@ -1,6 +1,6 @@
 /* export: prints a cluster's configuration as a file for kavka apply. */
 #include "cmd/apply/apply_int.h"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
 
 #include "output/print.h"

@@ -3,10 +3,10 @@
 #ifndef KAVKA_CMD_BACKUP_INT_H
 #define KAVKA_CMD_BACKUP_INT_H
 
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/progress.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/terminal/progress.h"
 
 #include "backup/bucket.h"
 #include "cmd/backup/state.h"

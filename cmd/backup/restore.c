@@ -6,8 +6,8 @@
  * deny the principal the other steps. Each step can be repeated, so a second run continues the
  * first. */
 #include "cmd/backup/restore_int.h"
-#include "cmd/cli/name_prefix.h"
-#include "cmd/cli/zoneless.h"
+#include "cmd/cli/connection/name_prefix.h"
+#include "cmd/cli/records/zoneless.h"
 
 #include "base/clock.h"
 #include "base/mem.h"

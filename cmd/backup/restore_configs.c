@@ -7,7 +7,7 @@
  * record. Those come from the backup alone, since a killed restore would forget the values that it
  * found. A topic that keeps any other conflicting config is refused. */
 #include "cmd/backup/restore_int.h"
-#include "cmd/cli/config_words.h"
+#include "cmd/cli/admin/config_words.h"
 
 #include "base/clock.h"
 #include "client/admin/admin.h"

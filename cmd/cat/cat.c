@@ -1,8 +1,8 @@
 /* `kavka cat`: the records of partition directories, backups and tiered storage, with no broker. */
 #include "cmd/cat/cat_int.h"
-#include "cmd/cli/connect.h"
-#include "cmd/cli/tiered_store.h"
-#include "cmd/cli/zoneless.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/connection/tiered_store.h"
+#include "cmd/cli/records/zoneless.h"
 
 #include "backup/bucket.h"
 #include "base/clock.h"

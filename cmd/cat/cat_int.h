@@ -3,8 +3,8 @@
 #define KAVKA_CMD_CAT_INT_H
 
 #include "cmd/cli/command.h"
-#include "cmd/cli/decoding.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/records/decoding.h"
 
 #include "backup/store.h"
 #include "range/place.h"

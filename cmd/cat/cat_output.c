@@ -1,8 +1,8 @@
 /* Ends the output with a whole record. cat has nothing to shut down, so a signal kills it at once
  * and what is buffered is lost; except while stdout may end in the middle of a record. */
 #include "cmd/cat/cat_int.h"
-#include "cmd/cli/signals.h"
-#include "cmd/cli/streams.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/process/streams.h"
 
 #include "output/print.h"
 

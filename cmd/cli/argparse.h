@@ -3,7 +3,7 @@
 #ifndef KAVKA_CMD_CLI_ARGPARSE_H
 #define KAVKA_CMD_CLI_ARGPARSE_H
 
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 
 /* OPTS_CLUSTER with --bootstrap-controller, and one-letter names (0: none) for that and for
  * --command-config. */

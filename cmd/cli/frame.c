@@ -1,13 +1,13 @@
 /* From argv to a running command. */
 #include "cmd/cli/command.h"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/connection/name_prefix.h"
+#include "cmd/cli/connection/protect.h"
 #include "cmd/cli/dashes.h"
-#include "cmd/cli/hint.h"
-#include "cmd/cli/name_prefix.h"
+#include "cmd/cli/help/hint.h"
 #include "cmd/cli/old_names.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/protect.h"
-#include "cmd/cli/streams.h"
+#include "cmd/cli/process/streams.h"
 #include "cmd/cli/verb.h"
 
 #include "base/buf.h"

@@ -1,8 +1,8 @@
 /* What a command says when it cannot do its work, and its exit codes. */
 #include "cmd/cli/command.h"
-#include "cmd/cli/connect.h"
-#include "cmd/cli/hint.h"
-#include "cmd/cli/name_prefix.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/connection/name_prefix.h"
+#include "cmd/cli/help/hint.h"
 
 #include "base/buf.h"
 #include "output/print.h"

@@ -1,5 +1,5 @@
 #include "cmd/cli/kafka_error.h"
-#include "cmd/cli/name_prefix.h"
+#include "cmd/cli/connection/name_prefix.h"
 
 #include "output/print.h"
 #include "tls/handshake_error.h"

@@ -1,7 +1,7 @@
 /* configs: describe and change configs and quotas (kafka-configs). */
 #include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
-#include "cmd/cli/connect_zookeeper.h"
+#include "cmd/cli/connection/connect_zookeeper.h"
 
 #include "base/mem.h"
 #include "client/admin/admin.h"

@@ -1,7 +1,7 @@
 /* Alters the configs of topics, brokers, loggers, groups and client-metrics subscriptions. */
-#include "cmd/cli/config_words.h"
+#include "cmd/cli/admin/config_words.h"
+#include "cmd/cli/admin/risks.h"
 #include "cmd/cli/kafka_error.h"
-#include "cmd/cli/risks.h"
 #include "cmd/configs/configs_int.h"
 
 #include "base/text_list.h"

@@ -1,6 +1,6 @@
 /* users: list, create, alter and delete SCRAM users, with the requests of configs_scram.c. */
-#include "cmd/cli/confirm.h"
 #include "cmd/cli/kafka_error.h"
+#include "cmd/cli/terminal/confirm.h"
 #include "cmd/configs/configs_int.h"
 
 #include "output/json_out.h"

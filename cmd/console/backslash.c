@@ -1,5 +1,5 @@
 /* The console's backslash commands. Their table provides dispatch, help and completion. */
-#include "cmd/cli/zoneless.h"
+#include "cmd/cli/records/zoneless.h"
 #include "cmd/console/console_int.h"
 
 #include "base/clock.h"

@@ -1,5 +1,5 @@
-#include "cmd/cli/confirm.h"
-#include "cmd/cli/name_prefix.h"
+#include "cmd/cli/connection/name_prefix.h"
+#include "cmd/cli/terminal/confirm.h"
 #include "cmd/console/console_int.h"
 
 #include "base/say_hook.h"

@@ -15,11 +15,11 @@
 #ifndef KAVKA_CMD_CONSOLE_CONSOLE_INT_H
 #define KAVKA_CMD_CONSOLE_CONSOLE_INT_H
 
-#include "cmd/cli/decoding.h"
-#include "cmd/cli/prompt.h"
-#include "cmd/cli/shell_words.h"
-#include "cmd/cli/signals.h"
-#include "cmd/cli/skipped.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/records/decoding.h"
+#include "cmd/cli/records/skipped.h"
+#include "cmd/cli/terminal/prompt.h"
+#include "cmd/cli/terminal/shell_words.h"
 
 #include "output/tone.h"
 #include "range/place.h"

@@ -1,5 +1,5 @@
 /* Decodes, filters and prints the console's records. */
-#include "cmd/cli/terminal.h"
+#include "cmd/cli/terminal/terminal.h"
 #include "cmd/console/console_int.h"
 
 #include "base/clock.h"

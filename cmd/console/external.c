@@ -1,5 +1,5 @@
 /* The console's child processes: other kavka commands and the editor. */
-#include "cmd/cli/profile.h"
+#include "cmd/cli/connection/profile.h"
 #include "cmd/console/console_int.h"
 
 #include "base/memory_file.h"

@@ -1,6 +1,6 @@
 /* The console's producer. One record is in flight at a time. After a failure the producer is
  * replaced, so that a cancelled record is not delivered later and no fatal error persists. */
-#include "cmd/cli/name_prefix.h"
+#include "cmd/cli/connection/name_prefix.h"
 #include "cmd/console/console_int.h"
 
 #include "base/mem.h"

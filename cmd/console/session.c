@@ -1,6 +1,6 @@
 /* The console's clients, and its choice of topic and group. */
-#include "cmd/cli/protect.h"
-#include "cmd/cli/settings.h"
+#include "cmd/cli/connection/protect.h"
+#include "cmd/cli/connection/settings.h"
 #include "cmd/console/console_int.h"
 
 #include "base/near.h"

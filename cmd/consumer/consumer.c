@@ -1,6 +1,6 @@
 /* consumer: records of topics become lines of standard output (kafka-console-consumer). */
-#include "cmd/cli/console_props.h"
-#include "cmd/cli/notice.h"
+#include "cmd/cli/records/console_props.h"
+#include "cmd/cli/records/notice.h"
 #include "cmd/consumer/consumer_int.h"
 #include "cmd/consumer/report.h"
 #include "cmd/consumer/scan.h"

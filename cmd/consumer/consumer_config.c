@@ -1,8 +1,8 @@
 /* The console consumer's options: rules and consumer configs. */
 #include "cmd/cli/confluent.h"
-#include "cmd/cli/connect_servers.h"
-#include "cmd/cli/name_prefix.h"
-#include "cmd/cli/notice.h"
+#include "cmd/cli/connection/connect_servers.h"
+#include "cmd/cli/connection/name_prefix.h"
+#include "cmd/cli/records/notice.h"
 #include "cmd/consumer/apache.h"
 #include "cmd/consumer/consumer_int.h"
 

@@ -4,12 +4,12 @@
 #define KAVKA_CMD_CONSUMER_INT_H
 
 #include "cmd/cli/command.h"
-#include "cmd/cli/connect.h"
-#include "cmd/cli/decoding.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/progress.h"
-#include "cmd/cli/signals.h"
-#include "cmd/cli/skipped.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/records/decoding.h"
+#include "cmd/cli/records/skipped.h"
+#include "cmd/cli/terminal/progress.h"
 #include "cmd/consumer/plan.h"
 #include "cmd/consumer/policy.h"
 #include "cmd/consumer/printed.h"

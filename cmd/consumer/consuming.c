@@ -1,6 +1,6 @@
 /* One run of the consumer: polling, printing, and an end that leaves the group where the output
  * ended. */
-#include "cmd/cli/streams.h"
+#include "cmd/cli/process/streams.h"
 #include "cmd/consumer/consumer_int.h"
 #include "cmd/consumer/held.h"
 #include "cmd/consumer/report.h"

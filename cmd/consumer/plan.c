@@ -1,5 +1,5 @@
 #include "cmd/consumer/plan.h"
-#include "cmd/cli/zoneless.h"
+#include "cmd/cli/records/zoneless.h"
 #include "cmd/consumer/consumer_int.h"
 
 #include "base/clock.h"

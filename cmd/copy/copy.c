@@ -1,11 +1,11 @@
 /* copy: records of topics into another topic, of this cluster or of another one. */
-#include "cmd/cli/connect.h"
-#include "cmd/cli/decoding.h"
-#include "cmd/cli/name_prefix.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/connection/name_prefix.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/progress.h"
-#include "cmd/cli/signals.h"
-#include "cmd/cli/zoneless.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/records/decoding.h"
+#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/terminal/progress.h"
 #include "cmd/copy/copying.h"
 
 #include "base/clock.h"

@@ -13,7 +13,7 @@
 #ifndef KAVKA_CMD_COPY_INT_H
 #define KAVKA_CMD_COPY_INT_H
 
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/copy/copying.h"
 
 #include "client/admin/peek.h"

@@ -1,8 +1,8 @@
 /* kafka-mirror-maker: MirrorMaker 1's command line for an endless copy between two clusters.
  * Source: kafka/tools/MirrorMaker.scala of Kafka 2.8 */
-#include "cmd/cli/connect.h"
-#include "cmd/cli/daemon.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/process/daemon.h"
+#include "cmd/cli/process/signals.h"
 #include "cmd/copy/copying.h"
 
 #include "output/print.h"

@@ -1,5 +1,5 @@
 /* An object store: does it allow what tiered storage and backups do? */
-#include "cmd/cli/tiered_store.h"
+#include "cmd/cli/connection/tiered_store.h"
 #include "cmd/doctor/doctor_int.h"
 
 #include "backup/lease.h"

@@ -5,7 +5,7 @@
 #ifndef KAVKA_CMD_DOCTOR_INT_H
 #define KAVKA_CMD_DOCTOR_INT_H
 
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
 
 #include "client/admin/admin.h"

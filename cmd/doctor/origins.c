@@ -1,6 +1,6 @@
 /* Prints the settings in effect and the login's user, each with its origin. */
-#include "cmd/cli/setting_keys.h"
-#include "cmd/cli/settings.h"
+#include "cmd/cli/connection/setting_keys.h"
+#include "cmd/cli/connection/settings.h"
 #include "cmd/doctor/doctor_int.h"
 
 #include "auth/jaas.h"

@@ -3,9 +3,9 @@
 #define KAVKA_CMD_GROUPS_INT_H
 
 #include "cmd/cli/command.h"
-#include "cmd/cli/connect.h"
-#include "cmd/cli/decoding.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/records/decoding.h"
 #include "cmd/cli/verb.h"
 #include "cmd/groups/groups_print.h"
 
@@ -274,8 +274,8 @@ size_t positions_sort_unique(struct position *items, size_t count);
 /* The position that --to-earliest, --to-datetime and the like name. For --shift-by it is the
  * committed offset, and for --from-file none. */
 MUST_USE int reset_parse_target(const struct groups *g, struct place *out, struct err *err);
-/* Warns if that position is a time in the future only as UTC (cli/zoneless.h), and therefore skips
- * records of these partitions. 0 or E_INTERRUPTED. */
+/* Warns if that position is a time in the future only as UTC (cli/records/zoneless.h), and
+ * therefore skips records of these partitions. 0 or E_INTERRUPTED. */
 MUST_USE int reset_warn_of_zone(struct groups *g, const struct position *items, size_t count,
 				struct err *err);
 /* Sets the group's new offsets in these partitions. Without a position, clamps those given. */

@@ -1,7 +1,7 @@
 /* groups --reset-offsets. Each stage handles all groups with the same requests: read the groups,
  * select their partitions, compute the offsets. That is the plan, which a dry run prints and
  * --execute commits. A group that fails is reported and dropped from it. */
-#include "cmd/cli/zoneless.h"
+#include "cmd/cli/records/zoneless.h"
 #include "cmd/groups/groups_int.h"
 
 #include "base/clock.h"

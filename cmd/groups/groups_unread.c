@@ -1,6 +1,6 @@
 /* The records at the groups' offsets, for --age and --peek. */
-#include "cmd/cli/progress.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/terminal/progress.h"
 #include "cmd/groups/groups_int.h"
 
 #include "base/clock.h"

@@ -1,7 +1,7 @@
 /* groups --describe --watch: the lag, read again and again. On a terminal the view is redrawn in
  * place, on its alternate screen; elsewhere each look is a block of lines. */
 #include "cmd/groups/groups_watch.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
 #include "cmd/groups/groups_int.h"
 
 #include "base/clock.h"

@@ -4,7 +4,7 @@
  * These are recognized by name, so the group need not list them. Nothing changes until the whole
  * plan is known, except that Apache's tool begins by removing the members. */
 #include "cmd/cli/kafka_error.h"
-#include "cmd/cli/notice.h"
+#include "cmd/cli/records/notice.h"
 #include "cmd/groups/groups_int.h"
 
 #include "base/mem.h"

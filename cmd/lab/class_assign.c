@@ -6,7 +6,7 @@
  *
  * A student's machine trusts an assignment no more than a lesson file: it is never more than input
  * to lesson_parse(), and its name is never a path. */
-#include "cmd/cli/properties.h"
+#include "cmd/cli/connection/properties.h"
 #include "cmd/lab/class_int.h"
 #include "cmd/lab/lesson_int.h"
 #include "cmd/lab/secure.h"

@@ -1,6 +1,6 @@
 /* The ids and email addresses of a class list, under the list's own column titles, so that the
  * system that exported it can match the rows of a grade sheet. Stored as USER.TITLE=VALUE. */
-#include "cmd/cli/properties.h"
+#include "cmd/cli/connection/properties.h"
 #include "cmd/lab/class_int.h"
 #include "cmd/lab/secure.h"
 

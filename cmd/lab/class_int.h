@@ -23,7 +23,7 @@
 #ifndef KAVKA_CMD_LAB_CLASS_INT_H
 #define KAVKA_CMD_LAB_CLASS_INT_H
 
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/lab/lab_int.h"
 
 #include "base/props.h"

@@ -1,9 +1,9 @@
 /* A student's credentials: the invitation, USER:PASSWORD@SERVERS/CERTIFICATE, and the client
  * configs that `lab join` derives from it. The invitation carries the lab's CA certificate, so the
  * first connection is verified like every other. */
-#include "cmd/cli/name_prefix.h"
-#include "cmd/cli/profile.h"
-#include "cmd/cli/protect.h"
+#include "cmd/cli/connection/name_prefix.h"
+#include "cmd/cli/connection/profile.h"
+#include "cmd/cli/connection/protect.h"
 #include "cmd/lab/class_int.h"
 #include "cmd/lab/secure.h"
 

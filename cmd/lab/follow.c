@@ -1,5 +1,5 @@
 /* log: what nodes said, in the order of time. */
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
 #include "cmd/lab/lab_int.h"
 
 #include "base/mem.h"

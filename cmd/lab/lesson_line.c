@@ -1,6 +1,6 @@
 /* The command lines of a lesson. A lesson is untrusted, and a student types what it says, so no
  * line is passed to a shell, and only what lesson_policy.c allows is run. */
-#include "cmd/cli/shell_words.h"
+#include "cmd/cli/terminal/shell_words.h"
 #include "cmd/cli/verb.h"
 #include "cmd/lab/class_int.h"
 #include "cmd/lab/lesson_int.h"

@@ -1,8 +1,8 @@
 /* The interactive lesson: shows a step and reads commands and answers. Meanwhile it polls the
  * cluster, since the student may work in another terminal. Input may also come from a pipe. */
-#include "cmd/cli/prompt.h"
-#include "cmd/cli/shell_words.h"
-#include "cmd/cli/terminal.h"
+#include "cmd/cli/terminal/prompt.h"
+#include "cmd/cli/terminal/shell_words.h"
+#include "cmd/cli/terminal/terminal.h"
 #include "cmd/lab/lesson_int.h"
 
 #include "base/clock.h"

@@ -1,7 +1,7 @@
 /* The profile of a lab: `kavka topics --list` shall find it without being told where it is. A
  * secure lab has one for each user: LAB for the first of them, LAB-USER for the others. */
-#include "cmd/cli/connect.h"
-#include "cmd/cli/profile.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/connection/profile.h"
 #include "cmd/lab/secure.h"
 
 #include "base/props.h"

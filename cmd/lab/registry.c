@@ -1,5 +1,5 @@
 /* A lab's schema registry: a child of the agent that logs to the agent's log. */
-#include "cmd/cli/registry_child.h"
+#include "cmd/cli/process/registry_child.h"
 #include "cmd/lab/agent_int.h"
 #include "cmd/lab/secure.h"
 

@@ -7,8 +7,8 @@
  * because this process was killed, the agent kills the nodes and deletes the lab's directory. It is
  * therefore started before anything is written there. If the agent is killed instead, the nodes die
  * with it and this process deletes the directory. supervise.h has the rules for the command. */
-#include "cmd/cli/connect.h"
-#include "cmd/cli/profile.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/connection/profile.h"
 #include "cmd/lab/secure.h"
 #include "cmd/lab/supervise.h"
 

@@ -1,5 +1,5 @@
 /* The topics that a lab creates itself. */
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/lab/secure.h"
 
 #include "client/admin/topics.h"

@@ -1,6 +1,6 @@
 /* lab traffic: list, add, slow, stop and kill sample clients. */
-#include "cmd/cli/connect.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/process/signals.h"
 #include "cmd/lab/traffic_int.h"
 
 #include "base/clock.h"

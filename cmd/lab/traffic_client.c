@@ -1,7 +1,7 @@
 /* The process of a sample client. Unlike `kavka producer` and `kavka consumer`, it changes its pace
  * while it runs, and it outlasts any failure of the cluster, which is what a lab is for. */
-#include "cmd/cli/connect.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/process/signals.h"
 #include "cmd/lab/secure.h"
 #include "cmd/lab/traffic_int.h"
 

@@ -1,6 +1,6 @@
 /* Lines of commands: from a terminal with editing, history and completion, or from a pipe. */
-#include "cmd/cli/prompt.h"
-#include "cmd/cli/terminal.h"
+#include "cmd/cli/terminal/prompt.h"
+#include "cmd/cli/terminal/terminal.h"
 #include "cmd/metadata_shell/shell_int.h"
 
 #include "base/mem.h"

@@ -3,7 +3,7 @@
  * All checks come first. Then the ACLs that protect the records (spec/protect.h), the records, the
  * group offsets, and last the other ACLs and the quotas, which could deny or throttle the other
  * steps. Each step can be repeated, so a run continues the one before. */
-#include "cmd/cli/name_prefix.h"
+#include "cmd/cli/connection/name_prefix.h"
 #include "cmd/migrate/migrate_int.h"
 
 #include "client/admin/admin.h"

@@ -9,10 +9,10 @@
 #ifndef KAVKA_CMD_MIGRATE_INT_H
 #define KAVKA_CMD_MIGRATE_INT_H
 
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/progress.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/terminal/progress.h"
 
 #include "pattern/topic_selection.h"
 #include "spec/spec.h"

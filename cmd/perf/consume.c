@@ -1,10 +1,10 @@
 /* `kavka perf consume` (kafka-consumer-perf-test), and `kavka perf share-consume`
  * (kafka-share-consumer-perf-test) for share groups. */
-#include "cmd/cli/connect_servers.h"
+#include "cmd/cli/connection/connect_servers.h"
+#include "cmd/cli/connection/name_prefix.h"
 #include "cmd/cli/kafka_error.h"
-#include "cmd/cli/name_prefix.h"
-#include "cmd/cli/notice.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/records/notice.h"
 #include "cmd/perf/perf_int.h"
 
 #include "base/clock.h"

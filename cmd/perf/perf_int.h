@@ -4,7 +4,7 @@
 
 #include "cmd/cli/argparse.h"
 #include "cmd/cli/command.h"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
 
 extern const struct command cmd_perf_produce, cmd_perf_consume, cmd_perf_share, cmd_perf_latency;

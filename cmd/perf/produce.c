@@ -1,9 +1,9 @@
 /* `kavka perf produce` (kafka-producer-perf-test). */
-#include "cmd/cli/connect_servers.h"
+#include "cmd/cli/connection/connect_servers.h"
+#include "cmd/cli/connection/name_prefix.h"
 #include "cmd/cli/kafka_error.h"
-#include "cmd/cli/name_prefix.h"
-#include "cmd/cli/notice.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/records/notice.h"
 #include "cmd/perf/latencies.h"
 #include "cmd/perf/payloads.h"
 #include "cmd/perf/perf_int.h"

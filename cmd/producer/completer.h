@@ -4,7 +4,7 @@
 #ifndef KAVKA_CMD_COMPLETER_H
 #define KAVKA_CMD_COMPLETER_H
 
-#include "cmd/cli/prompt.h"
+#include "cmd/cli/terminal/prompt.h"
 #include "cmd/producer/record_maker.h"
 
 #include "base/map.h"

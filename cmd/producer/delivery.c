@@ -1,6 +1,6 @@
 #include "cmd/producer/delivery.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/prompt.h"
+#include "cmd/cli/terminal/prompt.h"
 #include "cmd/producer/apache.h"
 
 #include "output/json_out.h"

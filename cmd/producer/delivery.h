@@ -5,7 +5,7 @@
 #define KAVKA_CMD_DELIVERY_H
 
 #include "cmd/cli/command.h"
-#include "cmd/cli/progress.h"
+#include "cmd/cli/terminal/progress.h"
 
 #include "client/producer/producer.h"
 #include "format/record_reader.h"

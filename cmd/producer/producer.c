@@ -1,8 +1,8 @@
 /* producer: lines of standard input, or files, become records (kafka-console-producer). */
 #include "cmd/cli/confluent.h"
-#include "cmd/cli/connect.h"
-#include "cmd/cli/console_props.h"
-#include "cmd/cli/zoneless.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/records/console_props.h"
+#include "cmd/cli/records/zoneless.h"
 #include "cmd/producer/producing.h"
 #include "cmd/producer/report.h"
 

@@ -1,8 +1,8 @@
 /* The console producer's options: rules, reader properties, producer configs. */
 #include "cmd/cli/confluent.h"
-#include "cmd/cli/connect_servers.h"
-#include "cmd/cli/notice.h"
+#include "cmd/cli/connection/connect_servers.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/records/notice.h"
 #include "cmd/producer/apache.h"
 #include "cmd/producer/producer_int.h"
 

@@ -3,9 +3,9 @@
 #define KAVKA_CMD_PRODUCER_INT_H
 
 #include "cmd/cli/command.h"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/registry_opts.h"
+#include "cmd/cli/records/registry_opts.h"
 #include "cmd/producer/policy.h"
 #include "cmd/producer/record_maker.h"
 

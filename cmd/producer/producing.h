@@ -2,8 +2,8 @@
 #ifndef KAVKA_CMD_PRODUCING_H
 #define KAVKA_CMD_PRODUCING_H
 
-#include "cmd/cli/prompt.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/terminal/prompt.h"
 #include "cmd/producer/completer.h"
 #include "cmd/producer/delivery.h"
 #include "cmd/producer/generating.h"

@@ -1,8 +1,8 @@
 #include "cmd/profile/identify.h"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/connection/profile.h"
+#include "cmd/cli/connection/protect.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/profile.h"
-#include "cmd/cli/protect.h"
 
 #include "client/admin/admin.h"
 

@@ -2,7 +2,7 @@
  * produce librdkafka's keys, which are the closest to the tools' own. */
 #include "cmd/profile/import.h"
 
-#include "cmd/cli/profile.h"
+#include "cmd/cli/connection/profile.h"
 
 #include "auth/jaas.h"
 #include "base/host_port.h"

@@ -1,10 +1,10 @@
 /* profile: clusters by name (kaf's config, rpk's profile). */
 #define SAY_PLACE "profile"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/connection/profile.h"
+#include "cmd/cli/connection/protect.h"
+#include "cmd/cli/connection/setting_keys.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/profile.h"
-#include "cmd/cli/protect.h"
-#include "cmd/cli/setting_keys.h"
 #include "cmd/profile/identify.h"
 #include "cmd/profile/import.h"
 

@@ -1,6 +1,6 @@
 /* --generate: a plan that spreads topics over brokers. --execute: it begins. */
+#include "cmd/cli/admin/risks.h"
 #include "cmd/cli/kafka_error.h"
-#include "cmd/cli/risks.h"
 #include "cmd/reassign/reassign_int.h"
 
 #include "output/print.h"

@@ -9,8 +9,8 @@
  *
  * After a signal or an error, the moves in flight are cancelled: without their throttle they would
  * go on at full speed. Finished steps stay, and the next run plans the rest. */
-#include "cmd/cli/progress.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/terminal/progress.h"
 #include "cmd/reassign/reassign_int.h"
 
 #include "base/clock.h"

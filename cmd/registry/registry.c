@@ -1,5 +1,5 @@
 /* registry: look into a schema registry, and change it (rpk's registry, kafkactl's schemas). */
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/registry/registry_int.h"
 
 #include "base/clock.h"

@@ -1,7 +1,7 @@
 /* registry serve: run a schema registry. */
-#include "cmd/cli/name_prefix.h"
-#include "cmd/cli/protect.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/connection/name_prefix.h"
+#include "cmd/cli/connection/protect.h"
+#include "cmd/cli/process/signals.h"
 #include "cmd/registry/registry_int.h"
 
 #include "base/limits.h"

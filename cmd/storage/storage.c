@@ -1,5 +1,5 @@
 /* storage: format and inspect a broker's directories (kafka-storage). */
-#include "cmd/cli/feature_levels.h"
+#include "cmd/cli/admin/feature_levels.h"
 #include "cmd/storage/storage_int.h"
 
 #include "base/env.h"

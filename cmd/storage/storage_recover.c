@@ -1,7 +1,7 @@
 /* storage export-metadata and recover-quorum: a new quorum after the loss of the voters' majority.
  * raft/recovery.h does the work; this file reports and asks for confirmation. */
-#include "cmd/cli/confirm.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/terminal/confirm.h"
 #include "cmd/storage/storage_int.h"
 
 #include "net/probe.h"

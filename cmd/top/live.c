@@ -1,7 +1,7 @@
 /* kavka top on a terminal: samples, keys and signals on the client's loop, and the picture after
  * each of them. */
-#include "cmd/cli/signals.h"
-#include "cmd/cli/terminal.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/terminal/terminal.h"
 #include "cmd/top/draw.h"
 #include "cmd/top/top_int.h"
 

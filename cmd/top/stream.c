@@ -1,5 +1,5 @@
 /* kavka top to a pipe or a file, and --once: a block of text or a line of JSON for each sample. */
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
 #include "cmd/top/top_int.h"
 
 #include "base/clock.h"

@@ -3,7 +3,7 @@
 #define KAVKA_CMD_TOP_INT_H
 
 #include "cmd/cli/command.h"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
 
 #include "client/client.h"

@@ -1,6 +1,6 @@
 /* topics --list --activity, --idle: the last write, the size and the groups of each topic. */
-#include "cmd/cli/progress.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/terminal/progress.h"
 #include "cmd/topics/topics_int.h"
 
 #include "base/calendar.h"

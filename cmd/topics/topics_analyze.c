@@ -2,9 +2,9 @@
  *
  * A partition is read up to the last stable offset that it had at the start. One that fails is left
  * out, and the others go on. */
-#include "cmd/cli/progress.h"
-#include "cmd/cli/signals.h"
-#include "cmd/cli/zoneless.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/terminal/progress.h"
 #include "cmd/topics/analysis.h"
 #include "cmd/topics/topics_int.h"
 

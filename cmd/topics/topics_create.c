@@ -1,7 +1,7 @@
 /* topics --create and --alter. */
-#include "cmd/cli/config_words.h"
+#include "cmd/cli/admin/config_words.h"
+#include "cmd/cli/admin/risks.h"
 #include "cmd/cli/kafka_error.h"
-#include "cmd/cli/risks.h"
 #include "cmd/topics/topics_int.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /* topics --delete. */
-#include "cmd/cli/confirm.h"
 #include "cmd/cli/kafka_error.h"
+#include "cmd/cli/terminal/confirm.h"
 #include "cmd/topics/topics_int.h"
 
 #include "base/mem.h"

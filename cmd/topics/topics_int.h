@@ -3,9 +3,9 @@
 #define KAVKA_CMD_TOPICS_INT_H
 
 #include "cmd/cli/command.h"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/registry_opts.h"
+#include "cmd/cli/records/registry_opts.h"
 #include "cmd/cli/verb.h"
 
 #include "client/admin/admin_batch.h"

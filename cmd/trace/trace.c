@@ -1,5 +1,5 @@
 /* trace: a proxy between any client and any cluster that tells each request and response. */
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
 #include "cmd/trace/trace_int.h"
 
 #include "base/host_port.h"

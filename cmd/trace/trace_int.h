@@ -15,7 +15,7 @@
 #ifndef KAVKA_CMD_TRACE_INT_H
 #define KAVKA_CMD_TRACE_INT_H
 
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
 
 #include "base/libuv.h"

@@ -1,8 +1,8 @@
 /* transactions: list and describe transactions, and find and abort hanging ones
  * (kafka-transactions). */
 #include "cmd/cli/argparse.h"
+#include "cmd/cli/connection/name_prefix.h"
 #include "cmd/cli/kafka_error.h"
-#include "cmd/cli/name_prefix.h"
 #include "cmd/transactions/transactions_int.h"
 
 #include "base/clock.h"

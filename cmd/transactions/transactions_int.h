@@ -2,7 +2,7 @@
 #ifndef KAVKA_CMD_TRANSACTIONS_INT_H
 #define KAVKA_CMD_TRANSACTIONS_INT_H
 
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
 
 #include "client/admin/admin_batch.h"

@@ -1,10 +1,10 @@
 /* `kavka verify consume` (kafka-verifiable-consumer): what a member of a group gets, does and is
  * told. */
 #include "cmd/cli/argparse.h"
-#include "cmd/cli/connect.h"
-#include "cmd/cli/connect_servers.h"
-#include "cmd/cli/notice.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/connection/connect_servers.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/records/notice.h"
 #include "cmd/verify/verify_int.h"
 
 #include "base/mem.h"

@@ -1,10 +1,10 @@
 /* `kavka verify produce` (kafka-verifiable-producer): increasing numbers, and what became of each.
  */
 #include "cmd/cli/argparse.h"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/kafka_error.h"
-#include "cmd/cli/notice.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/records/notice.h"
 #include "cmd/verify/verify_int.h"
 
 #include "base/clock.h"

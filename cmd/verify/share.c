@@ -1,10 +1,10 @@
 /* `kavka verify share-consume` (kafka-verifiable-share-consumer): reports the records that a share
  * group member receives, and the broker's responses to their acknowledgements. */
 #include "cmd/cli/argparse.h"
-#include "cmd/cli/connect.h"
-#include "cmd/cli/connect_servers.h"
-#include "cmd/cli/notice.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/connection/connect.h"
+#include "cmd/cli/connection/connect_servers.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/records/notice.h"
 #include "cmd/verify/verify_int.h"
 
 #include "client/admin/admin_alter.h"

@@ -1,6 +1,6 @@
 /* kavka web: one page in the browser for any cluster. */
 #include "cmd/cli/output.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/process/signals.h"
 #include "cmd/web/web_int.h"
 
 #include "base/limits.h"

@@ -14,7 +14,7 @@
 #ifndef KAVKA_CMD_WEB_INT_H
 #define KAVKA_CMD_WEB_INT_H
 
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/web/live.h"
 #include "cmd/web/order.h"
 

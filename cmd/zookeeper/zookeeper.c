@@ -1,5 +1,5 @@
 /* zookeeper: a KRaft controller behind ZooKeeper's commands (zookeeper-server-start). */
-#include "cmd/cli/daemon.h"
+#include "cmd/cli/process/daemon.h"
 #include "cmd/zookeeper/zookeeper_int.h"
 
 #include "base/say.h"

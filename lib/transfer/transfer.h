@@ -267,7 +267,7 @@ MUST_USE int transfer_compare_configs(struct transfer *t, struct err *err);
  * are retried: with options.follows forever, else a few times. */
 MUST_USE int transfer_run(struct transfer *t, struct err *err);
 /* From a callback of the loop: the run commits what it has read and returns. A caller that must
- * not wait for brokers interrupts the clients some time later (cmd/cli/signals.h). */
+ * not wait for brokers interrupts the clients some time later (cmd/cli/process/signals.h). */
 void transfer_stop(struct transfer *t);
 /* After transfer_run() has returned 0: whether every partition is at its end, or skipped. */
 bool transfer_is_complete(const struct transfer *t);

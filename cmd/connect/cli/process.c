@@ -1,9 +1,9 @@
 #define SAY_PLACE "connect"
 #include "cmd/connect/cli/process.h"
 
-#include "cmd/cli/daemon.h"
-#include "cmd/cli/protect.h"
-#include "cmd/cli/signals.h"
+#include "cmd/cli/connection/protect.h"
+#include "cmd/cli/process/daemon.h"
+#include "cmd/cli/process/signals.h"
 
 #include "base/clock.h"
 #include "base/java_property.h"

@@ -1,7 +1,7 @@
 /* If these fail: a refused command line gets no suggestion, a wrong one, or a dangerous one. */
 #include "unit/support.h"
 
-#include "cmd/cli/hint.h"
+#include "cmd/cli/help/hint.h"
 
 #define main kavka_main
 int kavka_main(int argc, char **argv);

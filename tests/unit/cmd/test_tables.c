@@ -3,7 +3,7 @@
 #include "unit/support.h"
 
 #include "cmd/cli/command.h"
-#include "cmd/cli/opt_sections.h"
+#include "cmd/cli/help/opt_sections.h"
 #include "cmd/cli/verb.h"
 #ifndef KAVKA_WITHOUT_EXTRAS
 #include "cmd/web/order.h"

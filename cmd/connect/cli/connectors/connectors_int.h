@@ -2,7 +2,7 @@
 #ifndef KAVKA_CMD_CONNECT_CLI_CONNECTORS_INT_H
 #define KAVKA_CMD_CONNECT_CLI_CONNECTORS_INT_H
 
-#include "cmd/cli/connect.h"
+#include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
 
 #include "http/session.h"

@@ -4,7 +4,7 @@
 #include "unit/lib/output/capture.h"
 
 #include "cmd/cli/output.h"
-#include "cmd/cli/progress.h"
+#include "cmd/cli/terminal/progress.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -1,0 +1,24 @@
+/* Suggestions for config names, and config values with units. Used only under kavka's own names:
+ * Apache's tools accept exactly what brokers accept. */
+#ifndef KAVKA_CMD_CLI_ADMIN_CONFIG_WORDS_H
+#define KAVKA_CMD_CLI_ADMIN_CONFIG_WORDS_H
+
+#include "config/config.h"
+
+/* The topic config whose default is this broker config, or NULL. */
+const char *config_of_topics(struct str broker_config);
+
+/* Suggests a replacement for an unknown config name: the topic config that corresponds to a broker
+ * config (retention.ms for log.retention.hours), else the closest name. NULL: none is close. */
+const char *config_meant(enum config_resource resource, struct str name);
+
+/* Converts "7d" to milliseconds and "10MB" to bytes. Any other value is returned unchanged, for the
+ * broker to reject. That includes "6M" as a time and "1.5" as a size, since a wrong guess at a
+ * retention deletes records. */
+struct str config_number(struct arena *a, enum config_resource resource, struct str name,
+			 struct str value);
+
+/* Warns of a topic that has fewer replicas than its min.insync.replicas. */
+void config_warn_min_isr(const char *program, struct str topic, int replicas, int64_t min_isr);
+
+#endif

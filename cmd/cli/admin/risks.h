@@ -1,0 +1,20 @@
+/* Warns of the risks of a change (cluster/proposal.h) before a command makes or previews it. */
+#ifndef KAVKA_CMD_CLI_ADMIN_RISKS_H
+#define KAVKA_CMD_CLI_ADMIN_RISKS_H
+
+#include "cmd/cli/command.h"
+
+#include "cluster/proposal.h"
+
+/* Adds a change of a topic's config, or of the brokers' default for one; ignores other resources.
+ * A null value removes the config. */
+void risks_propose_config(struct proposal *proposal, enum config_resource type, struct str resource,
+			  struct str name, struct str value);
+
+/* Prints the warnings to stderr. On a terminal, a protected cluster then asks before the first
+ * change. Does nothing under Apache's names. Fails only if the change itself would: the cluster is
+ * unreachable, the login is refused, or the command is interrupted. */
+MUST_USE int risks_warn(const struct run *run, struct client *client,
+			const struct proposal *proposal, struct err *err);
+
+#endif

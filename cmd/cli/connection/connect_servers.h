@@ -1,0 +1,11 @@
+/* For commands that apply client configs of their own after connect_config(). */
+#ifndef KAVKA_CMD_CLI_CONNECTION_CONNECT_SERVERS_H
+#define KAVKA_CMD_CLI_CONNECTION_CONNECT_SERVERS_H
+
+#include "cmd/cli/connection/connect.h"
+
+/* Sets bootstrap.servers to the brokers of --bootstrap-server, if that is given. */
+MUST_USE int connect_set_servers(const struct cluster_args *args, struct client_config *config,
+				 struct err *err);
+
+#endif

@@ -1,0 +1,16 @@
+/* Completion of names that come from a cluster or from the profiles. Failures are silent. */
+#ifndef KAVKA_CMD_CLI_HELP_COMPLETE_CLUSTER_H
+#define KAVKA_CMD_CLI_HELP_COMPLETE_CLUSTER_H
+
+#include "cmd/cli/connection/connect.h"
+
+/* Borrows a candidate and its description, which may be NULL. */
+typedef void complete_offer_fn(void *ctx, const char *word, const char *text);
+
+/* Offers the names for COMPLETE_TOPIC or COMPLETE_GROUP. */
+void complete_cluster(enum complete what, const struct cluster_args *args, complete_offer_fn *offer,
+		      void *ctx);
+
+void complete_profiles(complete_offer_fn *offer, void *ctx);
+
+#endif

@@ -1,0 +1,539 @@
+#include "cmd/cli/help/hint.h"
+
+#include "cmd/cli/connection/setting_keys.h"
+#include "cmd/cli/help/opt_sections.h"
+#include "cmd/cli/verb.h"
+
+#include "base/buf.h"
+#include "base/near.h"
+#include "output/escape.h"
+#include "output/print.h"
+
+#include <ctype.h>
+#include <fnmatch.h>
+#include <string.h>
+
+/* Longer lines are generated, not guessed. */
+#define HINT_ARGS_MAX 64
+#define HINT_BYTES_MAX 4096
+
+#define CONNECTION_OPTIONS \
+	"-b|--bootstrap-server|--profile|--command-config|--command-property|--bootstrap-" \
+	"controller|--broker-list|--zookeeper"
+#define SECRET_OPTIONS "-*pass|-*password|-*hmac|-*registry-user|-*connect-user"
+#define SECRET_WORDS \
+	"*[Pp]ass*=*|*[Ss]ecret*=*|*jaas*=*|*user.info=*|*token*=*|*store.key=*|*.pem=*|*://*@*"
+
+/* Verbs that a typo must not lead to, and those whose first example changes the cluster. */
+#define DELETING_VERBS "delete*|remove*|purge|unset|expire|unregister*|down"
+#define WRITING_VERBS "create|add|alter|renew|expire"
+
+/* hints.def explains the fields. */
+static const struct hint_rule {
+	const char *start, *new_start;
+	const char *option, *new_option;
+	const char *unless, *note;
+	bool is_list;
+} rules[] = {
+#include "cmd/cli/help/hints.def"
+};
+
+struct words {
+	const char **items;
+	unsigned count;
+};
+
+struct line {
+	struct arena *arena;
+	struct words words;
+	struct words connection; /* pairs of option and value, taken out of `words` */
+	/* What the first `name_count` words name; NULL: nothing. */
+	const struct command *command;
+	const struct command *verb; /* NULL in a command that consists of subcommands */
+	unsigned name_count;
+	const char *note;
+	bool is_rewritten; /* by a rule */
+	bool is_corrected; /* of a typo */
+};
+
+/* ---- Words and patterns ------------------------------------------------------------------- */
+
+/* Replaces `count` words from index `at` on. */
+static void words_splice(struct arena *a, struct words *w, unsigned at, unsigned count,
+			 struct words with)
+{
+	struct words old = *w;
+
+	*w = (struct words){arena_array(a, old.count + with.count + 1, sizeof(*w->items)), 0};
+	for (unsigned i = 0; i < at; i++)
+		w->items[w->count++] = old.items[i];
+	for (unsigned i = 0; i < with.count; i++)
+		w->items[w->count++] = with.items[i];
+	for (unsigned i = at + count; i < old.count; i++)
+		w->items[w->count++] = old.items[i];
+}
+
+static void words_add(struct arena *a, struct words *w, const char *word)
+{
+	words_splice(a, w, w->count, 0, (struct words){&word, 1});
+}
+
+static struct words words_split(struct arena *a, const char *text, const char *separator)
+{
+	struct words w = {arena_array(a, strlen(text) / 2 + 1, sizeof(*w.items)), 0};
+
+	for (; *text; text += strspn(text, separator)) {
+		size_t len = strcspn(text, separator);
+
+		w.items[w.count++] = arena_strndup(a, text, len);
+		text += len;
+	}
+	return w;
+}
+
+static bool word_is_option(const char *word)
+{
+	return word[0] == '-' && word[1] != '\0' && !isdigit((unsigned char)word[1]);
+}
+
+static bool word_matches(struct arena *a, const char *globs, const char *word)
+{
+	struct words each = words_split(a, globs, "|");
+
+	for (unsigned i = 0; i < each.count; i++)
+		if ((each.items[i][0] == '-') == word_is_option(word) &&
+		    fnmatch(each.items[i], word, 0) == 0)
+			return true;
+	return false;
+}
+
+/* Appends the words that match from index `at` on to `matched`. */
+static bool line_matches(const struct line *l, unsigned at, const char *pattern,
+			 struct words *matched)
+{
+	struct words globs = words_split(l->arena, pattern, " ");
+
+	for (unsigned i = 0; i < globs.count; i++, at++) {
+		if (strcmp(globs.items[i], ";") == 0)
+			return at == l->words.count || word_is_option(l->words.items[at]);
+		if (at == l->words.count ||
+		    !word_matches(l->arena, globs.items[i], l->words.items[at]))
+			return false;
+		words_add(l->arena, matched, l->words.items[at]);
+	}
+	return true;
+}
+
+static bool line_has(const struct line *l, const char *pattern, struct words *matched)
+{
+	for (unsigned at = 0; at < l->words.count; at++) {
+		*matched = (struct words){0};
+		if (line_matches(l, at, pattern, matched))
+			return true;
+	}
+	return false;
+}
+
+static bool line_verb_is(const struct line *l, const char *globs)
+{
+	return l->name_count == 2 && word_matches(l->arena, globs, l->words.items[1]);
+}
+
+static struct words template_expand(struct arena *a, const char *template, struct words matched)
+{
+	struct words w = words_split(a, template, " ");
+
+	for (unsigned i = 0; i < w.count; i++) {
+		const char *text = "";
+
+		for (const char *at = w.items[i]; *at; at++) {
+			char kind = *at;
+
+			if (!strchr("$<>", kind)) {
+				text = arena_printf(a, "%s%c", text, kind);
+				continue;
+			}
+
+			unsigned index = (unsigned)(*++at - '1');
+
+			assert(index < matched.count);
+
+			const char *word = matched.items[index];
+			size_t key_len = strcspn(word, "=/");
+
+			if (!word[key_len] && strchr(word, ':'))
+				key_len = (size_t)(strrchr(word, ':') - word);
+			if (kind == '<')
+				word = arena_strndup(a, word, key_len);
+			else if (kind == '>' && word[key_len])
+				word += key_len + 1;
+			text = arena_printf(a, "%s%s", text, word);
+		}
+		w.items[i] = strcmp(w.items[i], "''") == 0 ? "" : text;
+	}
+	return w;
+}
+
+/* Expands the template once for each comma-separated item of the last word. */
+static struct words template_repeat(struct arena *a, const char *template, struct words matched)
+{
+	struct words list = words_split(a, matched.items[matched.count - 1], ","), w = {0};
+
+	for (unsigned i = 0; i < list.count; i++) {
+		matched.items[matched.count - 1] = list.items[i];
+		words_splice(a, &w, w.count, 0, template_expand(a, template, matched));
+	}
+	return w;
+}
+
+/* ---- Rewriting ---------------------------------------------------------------------------- */
+
+/* Sets the connection options aside, and replaces synonyms of the command and verb by their names,
+ * so that a rule needs only one spelling. */
+static void line_normalize(struct line *l)
+{
+	struct arena *a = l->arena;
+
+	for (unsigned i = 0; i < l->words.count;) {
+		struct words pair = {0};
+
+		if (line_matches(l, i, CONNECTION_OPTIONS " *", &pair)) {
+			words_splice(a, &l->connection, l->connection.count, 0, pair);
+			words_splice(a, &l->words, i, pair.count, (struct words){0});
+		} else {
+			i++;
+		}
+	}
+	l->verb = NULL;
+	l->name_count = 0;
+	l->command = l->words.count > 0 ? command_find(l->words.items[0]) : NULL;
+	if (!l->command)
+		return;
+	l->words.items[l->name_count++] = l->command->name;
+	if (l->words.count == 1)
+		return;
+
+	const struct command *verb = verb_find(l->command, l->words.items[1]);
+
+	if (!verb)
+		return;
+	l->words.items[l->name_count++] = verb->name;
+	if (command_runs_verbs(l->command))
+		l->verb = verb;
+	if (verb->run)
+		l->command = verb;
+}
+
+static const struct opt *line_option(const struct line *l, const char *word)
+{
+	if (!l->command || !word_is_option(word))
+		return NULL;
+
+	const char *name = word + strspn(word, "-");
+	const struct opt *common = opt_find(common_opts, name, strlen(name));
+
+	for (const struct opt *o = l->command->opts; o->name; o++)
+		if (o->brief == word[1] && word[2] == '\0')
+			return o;
+	return common ? common : opt_find(l->command->opts, name, strlen(name));
+}
+
+/* The index after a word and its value. */
+static unsigned line_next(const struct line *l, unsigned at)
+{
+	const struct opt *o = line_option(l, l->words.items[at]);
+
+	return at + (o && o->arg && o->type != OPT_OPTIONAL ? 2 : 1);
+}
+
+static void line_apply(struct line *l, const struct hint_rule *rule)
+{
+	struct arena *a = l->arena;
+	struct words start = {0};
+	bool is_applied = !rule->option;
+
+	if (!line_matches(l, 0, rule->start, &start))
+		return;
+	if (rule->unless && line_has(l, rule->unless, &(struct words){0}))
+		return;
+
+	struct words matched = start;
+
+	for (unsigned at = start.count; rule->option && at < l->words.count;) {
+		matched = start;
+		if (!line_matches(l, at, rule->option, &matched)) {
+			at = line_next(l, at);
+			continue;
+		}
+
+		struct words with = rule->is_list ? template_repeat(a, rule->new_option, matched)
+						  : template_expand(a, rule->new_option, matched);
+
+		words_splice(a, &l->words, at, matched.count - start.count, with);
+		at += with.count;
+		is_applied = true;
+		if (rule->new_start)
+			break;
+	}
+	if (!is_applied)
+		return;
+	if (!rule->option && rule->new_option)
+		words_splice(a, &l->words, l->words.count, 0,
+			     template_expand(a, rule->new_option, matched));
+	if (rule->new_start)
+		words_splice(a, &l->words, 0, start.count,
+			     template_expand(a, rule->new_start, matched));
+	if (rule->note)
+		l->note = rule->note;
+	l->is_rewritten = true;
+	line_normalize(l);
+}
+
+static void line_replace(struct line *l, unsigned at, const char *word)
+{
+	l->words.items[at] = word;
+	l->is_corrected = true;
+	line_normalize(l);
+}
+
+/* Corrects the first name that is unknown: command, subcommand or verb. */
+static bool line_correct_name(struct line *l)
+{
+	const struct command *const *table = l->command ? l->command->verbs : commands;
+	const char *name = NULL;
+
+	if (l->name_count > 1 || l->name_count == l->words.count)
+		return false;
+
+	const char *word = l->words.items[l->name_count];
+
+	if (l->command && !command_has_subs(l->command)) {
+		name = verb_near(l->arena, l->command, word);
+		table = NULL;
+	}
+	for (unsigned i = 0; table && table[i] && !name && strlen(word) > 3; i++) {
+		struct words names = words_split(l->arena, verb_names(l->arena, table[i]), " ");
+
+		for (unsigned n = 0; n < names.count; n++)
+			if (strlen(names.items[n]) > 4 && near_distance(word, names.items[n]) == 1)
+				name = table[i]->name;
+	}
+	if (name)
+		line_replace(l, l->name_count, name);
+	return name != NULL;
+}
+
+/* A long option that has one typo, or that abbreviates exactly one of the verb's. */
+static void line_correct_option(struct line *l, unsigned at)
+{
+	const char *word = l->words.items[at], *name = NULL;
+	const struct command *c = l->command;
+	unsigned count = 0;
+
+	if (strncmp(word, "--", 2) != 0 || strlen(word) < strlen("--abc") || line_option(l, word))
+		return;
+	if (l->verb)
+		c = verb_as_command(l->arena, c, l->verb);
+	for (const struct opt *o = c->opts; o->name; o++) {
+		if (opt_is_listed(o) && (near_distance(word + 2, o->name) == 1 ||
+					 strstr(o->name, word + 2) == o->name)) {
+			name = o->name;
+			count++;
+		}
+	}
+	if (count == 1)
+		line_replace(l, at, arena_printf(l->arena, "--%s", name));
+}
+
+static void line_rewrite(struct line *l)
+{
+	line_normalize(l);
+	do {
+		for (size_t i = 0; i < ARRAY_LEN(rules); i++)
+			line_apply(l, &rules[i]);
+	} while (line_correct_name(l));
+	for (unsigned at = 0; l->command && at < l->words.count; at = line_next(l, at)) {
+		line_correct_option(l, at);
+		if (at >= l->words.count)
+			break;
+	}
+}
+
+/* ---- The suggestion ----------------------------------------------------------------------- */
+
+static bool line_parses(const struct line *l)
+{
+	unsigned first = l->verb && l->verb->act ? 1 : l->name_count;
+	struct run run = {.command = l->command, .name = "kavka"};
+	struct words w = l->words;
+	struct err err = {0};
+
+	if (!l->command->run)
+		return false;
+	words_splice(l->arena, &w, w.count, 0, l->connection);
+	arena_init(&run.arena);
+
+	void *args = arena_zalloc(&run.arena, l->command->args_size + 1);
+	int rc = opt_parse(&run, (int)(w.count - first), (char **)w.items + first, args, &err);
+	bool parses = rc == 0 && !verb_foreign_option(&run);
+
+	arena_fini(&run.arena);
+	return parses;
+}
+
+/* An example lacks the options that were typed, which may have limited the change or named another
+ * cluster. So one that writes becomes a dry run, or else a request for help. */
+static void line_make_harmless(struct line *l)
+{
+	if (!line_verb_is(l, WRITING_VERBS) && strcmp(l->words.items[0], "producer") != 0)
+		return;
+	if (!line_has(l, "--dry-run", &(struct words){0}))
+		words_add(l->arena, &l->words, "--dry-run");
+	if (line_parses(l))
+		return;
+	l->words.count = l->name_count;
+	words_add(l->arena, &l->words, "-h");
+}
+
+/* Replaces the line by the verb's first example, about the operand that was typed. Other commands'
+ * examples may change a cluster, except those of the producer and the consumers. */
+static bool line_take_example(struct line *l)
+{
+	const struct command *c = l->command;
+	struct words operand = {0}, topic = {0};
+	bool has_operand = line_matches(l, l->name_count, "*", &operand);
+	bool has_topic = line_has(l, "-t|--topic *", &topic);
+	bool has_options = line_has(l, "-*", &(struct words){0});
+
+	if (l->verb) {
+		c = verb_as_command(l->arena, c, l->verb);
+	} else if (command_runs_verbs(c) && verb_find(c, "describe") && has_operand) {
+		/* `topics orders` lacks the verb; `topics frob orders` has an unknown one. */
+		(void)line_matches(l, l->name_count + 1, "*", &operand);
+		c = verb_as_command(l->arena, c, verb_find(c, "describe"));
+	} else if (c->section != SECTION_RECORDS || !c->object ||
+		   (l->words.count > 1 && line_parses(l))) {
+		return false;
+	}
+	l->words = words_split(l->arena, c->examples->line + strlen("kavka "), " ");
+	line_normalize(l);
+	if (has_topic && line_verb_is(l, "reset"))
+		words_splice(l->arena, &l->words, l->words.count, 0, topic);
+	else if (has_topic && !has_operand && strcmp(l->words.items[0], "groups") != 0)
+		operand = topic;
+	if (operand.count > 0 && line_matches(l, l->name_count, "*", &(struct words){0}))
+		l->words.items[l->name_count] = operand.items[operand.count - 1];
+	if (has_options)
+		line_make_harmless(l);
+	return true;
+}
+
+/* Errors end up in logs. */
+static const char *line_redact(const struct line *l, unsigned at)
+{
+	const char *word = l->words.items[at], *option = at > 0 ? l->words.items[at - 1] : "";
+	const struct opt *row = line_option(l, option);
+	const char *equals = strchr(word, '=');
+	struct arena *a = l->arena;
+
+	if (row)
+		option = arena_printf(a, "--%s", row->name);
+	if (word_matches(a, SECRET_OPTIONS, option) ||
+	    (l->verb && at == l->name_count && strcmp(l->verb->object, "hmac") == 0 &&
+	     !word_is_option(word)))
+		return "SECRET";
+	if (!equals)
+		return word_matches(a, SECRET_WORDS, word) ? "SECRET" : word;
+
+	const char *key = arena_strndup(a, word, (size_t)(equals - word));
+
+	if (word_matches(a, SECRET_WORDS, word))
+		return arena_printf(a, "%s=SECRET", key);
+	if ((row && row->complete == COMPLETE_CLIENT_CONFIG) ||
+	    strcmp(l->words.items[0], "profile") == 0)
+		return arena_printf(a, "%s=%s", key, setting_redact(key, equals + 1, a));
+	return word;
+}
+
+/* The first `count` words, or NULL if they are too long. */
+static const char *line_format(const struct line *l, unsigned count)
+{
+	const char *text = NULL;
+	struct out out;
+
+	out_init(&out, HINT_BYTES_MAX);
+	out_text(&out, "kavka");
+	for (unsigned i = 0; i < count; i++) {
+		out_byte(&out, ' ');
+		escape_shell(&out, str_of(line_redact(l, i)));
+	}
+	if (!out.failed)
+		text = arena_strndup(l->arena, (const char *)out.data, out.len);
+	out_fini(&out);
+	return text;
+}
+
+struct hint hint_find(struct arena *a, int argc, char *const *argv)
+{
+	struct line l = {.arena = a};
+	struct hint hint = {0};
+
+	if (argc > HINT_ARGS_MAX)
+		return hint;
+	for (int i = 0; i < argc; i++) {
+		const char *word = argv[i];
+		size_t name_len = strcspn(word, "=");
+
+		/* --execute=false must not turn into --execute and an operand. */
+		if (word_matches(a, "--|-*=[Ff]alse|-*=FALSE|-*=no|-*=off", word) ||
+		    word_matches(a, "--execute=*|--yes=*|--force=*", word))
+			return hint;
+		if (word_matches(a, "--*=*|-?=*", word)) {
+			words_add(a, &l.words, arena_strndup(a, word, name_len));
+			if (strcmp(word + name_len, "=true") != 0)
+				words_add(a, &l.words, word + name_len + 1);
+		} else if (word_matches(a, "-b*:*|-p?*|-ojson|-oyaml|-owide", word) &&
+			   !word_matches(a, "-part*|-pro*|-pretty|-principal", word)) {
+			words_add(a, &l.words, arena_strndup(a, word, 2));
+			words_add(a, &l.words, word + 2);
+		} else {
+			words_add(a, &l.words, word);
+		}
+	}
+	line_rewrite(&l);
+	if (!l.command)
+		return hint;
+	/* The error's "did you mean" already completes a line as short as `lab pauze`. */
+	if (!l.is_rewritten && l.is_corrected && !l.verb && l.words.count <= 2)
+		return hint;
+	hint.is_example = !(l.is_rewritten || l.is_corrected) || !line_parses(&l) ||
+			  (l.is_corrected && line_verb_is(&l, DELETING_VERBS));
+	if (hint.is_example && !line_take_example(&l))
+		return hint;
+	words_splice(a, &l.words, l.words.count, 0, l.connection);
+	hint.line = line_format(&l, l.words.count);
+	hint.command = line_format(&l, l.name_count);
+	hint.note = l.note;
+	return hint;
+}
+
+struct hint hint_find_for_run(struct arena *a, const struct run *run)
+{
+	if (run->is_apache || !run->argv || !commands)
+		return (struct hint){0};
+
+	struct words w = words_split(a, run->name, " ");
+	const struct words args = {(const char **)run->argv, (unsigned)MAX(run->argc, 0)};
+
+	words_splice(a, &w, w.count, 0, args);
+	return hint_find(a, (int)w.count - 1, (char *const *)w.items + 1);
+}
+
+void hint_print(const struct hint *hint)
+{
+	if (!hint->line)
+		return;
+	if (hint->note)
+		print_error("Note: %s\n", hint->note);
+	print_error("%s: %s\n", hint->is_example ? "For example" : "Try", hint->line);
+}

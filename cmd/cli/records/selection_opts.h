@@ -1,0 +1,40 @@
+/* The options that select records, for decoding.h. */
+#ifndef KAVKA_CMD_CLI_RECORDS_SELECTION_OPTS_H
+#define KAVKA_CMD_CLI_RECORDS_SELECTION_OPTS_H
+
+#include "cmd/cli/command.h"
+
+struct selection_args {
+	const char *key, *grep, *grep_key, *jq;
+	struct opt_list has_headers, grep_headers;
+};
+
+#define SELECTION_OPT_NAMES "key grep grep-key has-header grep-header jq"
+
+/* For a command whose arguments have a `selection` field. */
+/* clang-format off */
+#define OPTS_SELECTION \
+	{"key", OPT_STRING, AT(selection.key), .arg = "key", .flags = OPT_OWN, \
+	 .summary = "Only records with this key", \
+	 .help = "Select records with exactly this key."}, \
+	{"grep", OPT_STRING, AT(selection.grep), .arg = "regex", .flags = OPT_OWN, \
+	 .summary = "Only records whose value matches", \
+	 .help = "Select records whose value matches this regular expression (PCRE2, " \
+		 "unanchored)."}, \
+	{"grep-key", OPT_STRING, AT(selection.grep_key), .arg = "regex", .flags = OPT_OWN, \
+	 .help = "Select records whose key matches this regular expression."}, \
+	{"has-header", OPT_LIST, AT(selection.has_headers), .arg = "name[=value]", \
+	 .flags = OPT_OWN, \
+	 .help = "Select records that have this header, optionally with exactly this value; may " \
+		 "be repeated."}, \
+	{"grep-header", OPT_LIST, AT(selection.grep_headers), .arg = "name=regex", \
+	 .flags = OPT_OWN, \
+	 .help = "Select records with a header of this name whose value matches; may be " \
+		 "repeated."}, \
+	{"jq", OPT_STRING, AT(selection.jq), .arg = "expression", .flags = OPT_OWN, \
+	 .summary = "Filter or transform values with jq", \
+	 .help = "Run a jq expression on each value: true keeps the record, false or no result " \
+		 "drops it, and any other result replaces the value."}
+/* clang-format on */
+
+#endif

@@ -1,0 +1,106 @@
+#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/output.h"
+
+#include "base/clock.h"
+#include "base/units.h"
+#include "range/bounds.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define YEAR_LEN 4
+#define DATE_LEN 10 /* YYYY-MM-DD */
+#define DAY_S 86400
+
+static long zone_offset_s(time_t at)
+{
+	struct tm local;
+
+	return localtime_r(&at, &local) ? local.tm_gmtoff : 0;
+}
+
+/* The offset from UTC when the local clock shows `clock_s`. Of an hour that is repeated at the end
+ * of daylight saving time this takes the first, whereas mktime() may take either. */
+static long zone_offset_of_clock_s(time_t clock_s)
+{
+	return zone_offset_s(clock_s - zone_offset_s(clock_s - DAY_S));
+}
+
+bool zoneless_parse(struct arena *a, const char *text, struct zoneless *out)
+{
+	int64_t now_ms = clock_wall_ms(), utc_ms;
+
+	if (!text)
+		return false;
+	if (strchr(text, '@'))
+		text = strchr(text, '@') + 1;
+	if (strlen(text) < DATE_LEN || text[YEAR_LEN] != '-' || strpbrk(text + DATE_LEN, "Z+-") ||
+	    time_parse(text, now_ms, &utc_ms, NULL) < 0)
+		return false;
+
+	long offset_s = zone_offset_of_clock_s(utc_ms / 1000);
+
+	if (offset_s == 0)
+		return false;
+
+	const char *clock = text[DATE_LEN] ? text + DATE_LEN + 1 : "00:00";
+	const char *full = arena_printf(a, "%.*sT%s", DATE_LEN, text, clock);
+	long minutes = labs(offset_s) / 60;
+
+	out->utc_ms = utc_ms;
+	out->local_ms = utc_ms - offset_s * 1000;
+	out->is_future_only_as_utc = out->local_ms <= now_ms && now_ms < utc_ms;
+	out->advice = arena_printf(a, "write %s%c%02ld:%02ld for local time or %sZ for UTC", full,
+				   offset_s < 0 ? '-' : '+', minutes / 60, minutes % 60, full);
+	return true;
+}
+
+int zoneless_count_excess(const struct zoneless *time, struct client *c,
+			  const struct position *parts, size_t count, int64_t *excess,
+			  struct err *err)
+{
+	const struct place local = {PLACE_TIME, MAX(time->local_ms, (int64_t)0)};
+	const struct place utc = {PLACE_TIME, time->utc_ms};
+	struct admin_batch batch;
+	size_t log_count = 0;
+
+	*excess = 0;
+	if (local.value >= utc.value)
+		return 0;
+	admin_batch_init(&batch, c, false);
+
+	struct bounds *logs = arena_array(&batch.arena, count + 1, sizeof(*logs));
+
+	for (const struct position *p = parts; p < parts + count; p++)
+		if (!p->error)
+			logs[log_count++] = (struct bounds){.topic = p->topic,
+							    .partition = p->partition,
+							    .verifies_misses = true};
+
+	int rc = bounds_list_logs(&batch, false, logs, log_count, err);
+
+	if (rc == 0)
+		rc = bounds_resolve(&batch, false, local, utc, logs, log_count, err);
+	for (const struct bounds *b = logs; rc == 0 && b < logs + log_count; b++) {
+		if (b->error)
+			rc = kafka_error_at(err, b->error, b->topic, b->partition);
+		else
+			*excess += MAX(b->end_offset - b->start_offset, (int64_t)0);
+	}
+	admin_batch_fini(&batch);
+	return rc;
+}
+
+void zoneless_note(const struct run *run, const char *text)
+{
+	struct zoneless time;
+	struct arena arena;
+
+	arena_init(&arena);
+	if (zoneless_parse(&arena, text, &time) && time.is_future_only_as_utc)
+		output_note(run, "%s is read as UTC, and lies in the future; %s", text,
+			    time.advice);
+	arena_fini(&arena);
+}

@@ -1,0 +1,17 @@
+/* A yes-or-no question before something is destroyed. */
+#ifndef KAVKA_CMD_CLI_TERMINAL_CONFIRM_H
+#define KAVKA_CMD_CLI_TERMINAL_CONFIRM_H
+
+#include <stdbool.h>
+
+/* Whether stdin and stderr are a terminal. */
+bool confirm_is_possible(void);
+/* Reads a line. Only an answer that begins with y is yes. */
+bool confirm_read(void);
+/* Prints "QUESTION [y/N] " to stderr and reads the answer. */
+bool confirm(const char *question);
+/* The same, also if stdin carries data: then the answer comes from the controlling terminal.
+ * 1: yes; 0: no, or a signal came; -1: there is no terminal to ask on. */
+int confirm_on_terminal(const char *question);
+
+#endif
