@@ -21,9 +21,11 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 set(CMAKE_C_FLAGS_RELEASE "-O2 -g1")
 set(CMAKE_C_FLAGS_DEBUG "-O1 -g")
+set(CMAKE_C_FLAGS_CHECK "-Og")
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
 	# At -O1 gcc cannot follow a variable set through a pointer; the release, at -O2, can.
 	string(APPEND CMAKE_C_FLAGS_DEBUG " -Wno-maybe-uninitialized")
+	string(APPEND CMAKE_C_FLAGS_CHECK " -Wno-maybe-uninitialized")
 endif()
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
 	# No compiler cache can hold that link, which is half of the build.

@@ -22,7 +22,7 @@ jobs:
         with:
           persist-credentials: false
       - run: ./start
-      - run: ./check
+      - run: ./check --full
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

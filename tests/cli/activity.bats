@@ -2,6 +2,7 @@
 # A topic's consumers, the time of its last write, and the records that a group has yet to read:
 # groups describe --age, groups peek, groups list -t, topics list --activity and --idle.
 # shellcheck disable=SC2030,SC2031,SC2154  # teardown runs in the subshell of its test
+# bats file_tags=slow
 
 load common
 

@@ -2,6 +2,7 @@
 # kavka backup and kavka restore on one cluster that is in use: selection, exit status, expiry, and
 # restoring in place.
 # shellcheck disable=SC2030,SC2031,SC2154  # each test is a subshell; run sets stderr
+# bats file_tags=slow
 
 load common
 

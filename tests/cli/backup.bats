@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # kavka backup and kavka restore, from the broker at $BROKER to a second one at $TARGET.
 # shellcheck disable=SC2030,SC2031,SC2154  # each test is a subshell; common sets support_dir
+# bats file_tags=slow
 
 load common
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # kavka reassign --balance and --replication-factor, in a lab of four brokers in two racks.
 # LAB_OPTIONS adds to `kavka lab up`, such as "--apache DIR --apache-nodes 2,4".
+# bats file_tags=slow
 
 load common
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # kavka broker: starting with and without a file, stopping, coming back, refusing what is wrong.
+# bats file_tags=slow
 
 load common
 

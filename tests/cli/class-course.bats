@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Course material in a class: tutorials' command lines, students' own programs, assignments and
 # grades. CLASS_SIZE sets the number of students.
+# bats file_tags=slow
 
 load common
 

@@ -4,6 +4,7 @@
 # The teacher and each student have a network namespace, joined by a bridge, and their own home.
 #
 # shellcheck disable=SC2030,SC2031 # bats sets $output in each test
+# bats file_tags=slow
 
 load common
 load listings

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Other tools' config files, used directly and imported as profiles. The listener requires a client
 # certificate and a password, so every setting has to arrive.
+# bats file_tags=slow
 
 load common
 

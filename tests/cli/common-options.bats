@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # The effect of the options that all commands share. tests/unit/cmd/test_tables.c checks that every
 # command accepts them.
+# bats file_tags=slow
 
 load common
 

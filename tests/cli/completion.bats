@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # The TAB key in the shells themselves: bash's function is called as readline calls it, zsh runs in a
 # pseudo-terminal, fish is asked for its candidates.
+# bats file_tags=slow
 
 load common
 

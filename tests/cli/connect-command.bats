@@ -2,6 +2,7 @@
 # The command source and sink of Kafka Connect. The worker defines one command, which runs the
 # script that each test writes.
 # shellcheck disable=SC2016,SC2154  # scripts have their own shell; `request` sets $code
+# bats file_tags=slow
 
 load common
 load connect

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Connect's Avro and Protobuf converters with a registry, against the console tools.
 # shellcheck disable=SC2154
+# bats file_tags=slow
 
 load common
 load connect

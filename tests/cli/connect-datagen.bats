@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # The Datagen connector. Expected records are those that Confluent's gives for the same schema.
 # shellcheck disable=SC2154
+# bats file_tags=slow
 
 load common
 load connect

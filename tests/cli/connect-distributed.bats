@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Distributed Connect workers: sharing tasks, failing over, and their internal topics.
 # shellcheck disable=SC2154,SC2016,SC2030,SC2031  # connect.bash sets $code; jq filters have variables
+# bats file_tags=slow
 
 load common
 load connect

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # MirrorMaker 2 between two brokers: records arrive unchanged, remote topics follow their sources,
 # and no group skips a record after a failover.
+# bats file_tags=slow
 
 # support_dir is of env.sh; teardown runs in the subshell of its test.
 # shellcheck disable=SC2154,SC2030,SC2031

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # The commands that run a Connect worker, and its REST server.
 # shellcheck disable=SC2154,SC2016  # connect.bash sets $code; jq filters have variables
+# bats file_tags=slow
 
 load common
 load connect
@@ -116,7 +117,7 @@ make_certificate()
 	run -2 "$KAVKA_BIN" connect distributed worker.properties source.properties
 }
 
-@test "standalone: -daemon detaches, and logs to \$LOG_DIR" {
+@test "standalone: -daemon detaches, and logs to LOG_DIR" {
 	worker_file
 	LOG_DIR=out "$KAVKA_BIN" connect standalone -daemon worker.properties 3>&- >said
 	sed 's/^process \([0-9]*\),.*/\1/' said >daemon.pid

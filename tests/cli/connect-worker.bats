@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Kafka Connect's runtime: tasks, offsets, errors and exactly-once, with the FileStream connectors.
 # shellcheck disable=SC2154  # common.bash sets support_dir
+# bats file_tags=slow
 
 load common
 load connect

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # With a partition offline, consumers print the others and name the one that they wait for.
+# bats file_tags=slow
 
 load common
 

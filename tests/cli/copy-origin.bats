@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # kavka copy --to-origin and --rate: replaying dead letters.
+# bats file_tags=slow
 
 load common
 

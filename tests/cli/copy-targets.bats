@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # kavka copy: a target gets its source's configs and all of its records, and the progress of one
 # copy is never taken for that of another.
+# bats file_tags=slow
 
 # shellcheck disable=SC2154  # support_dir is of env.sh
 load common

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # kavka copy: every record arrives once, however the run ends, and a command's output is committed
 # together with its input, or not at all.
+# bats file_tags=slow
 
 load common
 

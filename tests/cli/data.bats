@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Data in and out: selection by header and jq, CSV, and generated records.
+# bats file_tags=slow
 
 load common
 

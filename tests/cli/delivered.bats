@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Each record is printed once despite stalls, rebalances and failovers, by kavka's console tools and
 # by Apache's. The cluster has three kavka brokers.
+# bats file_tags=slow
 
 load common
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Names and records that others chose stay text: no command lets them control a terminal or forge a
 # line, and data that goes to a pipe keeps its bytes.
+# bats file_tags=slow
 
 load common
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Whole runs of the admin tools, compared with what Apache's tools print (golden/*.txt). Each
 # transcript begins with an empty broker of its own.
+# bats file_tags=slow
 
 load common
 

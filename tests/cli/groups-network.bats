@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # groups and wait over a slow link and during outages. The cases are in groups_network.py.
+# bats file_tags=slow
 
 load common
 

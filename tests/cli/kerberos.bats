@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Kerberos with a private KDC: authentication, session lifetime, and the errors for rejected
 # clients. Third-party clients are in tests/interop/sasl.
+# bats file_tags=slow
 
 load common
 

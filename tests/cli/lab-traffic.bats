@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # kavka lab traffic: sample producers and consumers, checked against what the cluster sees of them.
+# bats file_tags=slow
 
 load common
 

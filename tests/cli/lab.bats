@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # kavka lab: a cluster that is started, broken and mended by single commands. What kavka alone has.
+# bats file_tags=slow
 
 load common
 load listings

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Every command counts the same partitions in the lag of a group that has its own assignor.
+# bats file_tags=slow
 
 load common
 

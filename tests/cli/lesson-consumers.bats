@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # The lessons on consumers, as the owner of a lab takes them.
+# bats file_tags=slow
 
 load common
 load lessons

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # A lesson as a student takes it with the teacher, with Apache's command lines. The others are in
 # full/, because each of a student's commands pays for a TLS handshake and SCRAM on every broker.
+# bats file_tags=slow
 
 load common
 load lessons

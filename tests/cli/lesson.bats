@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # kavka lab lesson: the file format, the prompt, and the lessons on topics and storage.
+# bats file_tags=slow
 
 load common
 load lessons

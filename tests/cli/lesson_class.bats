@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Lessons as the students of a class take them. class.bats has students on machines of their own.
+# bats file_tags=slow
 
 load common
 

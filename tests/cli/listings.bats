@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # A listing selects the same rows as text, as a table and as JSON.
+# bats file_tags=slow
 
 load common
 load listings

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # kavka migrate: each committed record arrives once, each group continues at its first unread
 # record, and whatever would break either is refused.
+# bats file_tags=slow
 
 # support_dir is of env.sh; teardown runs in the subshell of its test.
 # shellcheck disable=SC2154,SC2030,SC2031

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # The data directories of earlier releases, created by old-data/make*, open with nothing lost.
+# bats file_tags=slow
 
 load common
 load old-data/nodes-0.5.0.bash

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Somebody types: prompts on a real terminal, which is one of tmux. Tests look at the screen as it is
 # seen, and at what arrived on the broker.
+# bats file_tags=slow
 
 # shellcheck disable=SC2154  # support_dir is of env.sh
 load common

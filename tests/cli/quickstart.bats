@@ -2,6 +2,7 @@
 # The quickstarts of Apache Kafka 2.8, 3.9 and 4.4, and the usual exercise with three brokers, in an
 # installation that is laid out as the archive. Only the ports and /tmp are replaced, so that the
 # tests can run beside other servers.
+# bats file_tags=slow
 
 load common
 

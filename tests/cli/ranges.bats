@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # If these fail: commands disagree about the records in a range, or leave some out in silence.
+# bats file_tags=slow
 
 load common
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # What `kavka consumer` does beyond Apache's tool: where it begins and ends, how it prints, what it
 # commits, and what it says while brokers are away.
+# bats file_tags=slow
 
 load common
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # If these fail, a cluster that has lost most of its controllers stays down, or loses more than it must.
+# bats file_tags=slow
 
 load common
 

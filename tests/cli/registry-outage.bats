@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # No command commits past a record that its filter could not decode for lack of the registry.
+# bats file_tags=slow
 
 # shellcheck disable=SC2154  # support_dir is set by env.sh
 load common

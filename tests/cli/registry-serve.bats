@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # kavka registry serve: the REST API, the topic, several instances, and access.
 # shellcheck disable=SC2030,SC2031,SC2154
+# bats file_tags=slow
 
 load common
 

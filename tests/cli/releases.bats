@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Command lines keep the output and exit status that the releases gave (golden/releases/*.txt).
+# bats file_tags=slow
 
 load common
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # What `consumer --json` prints, `producer --input json` writes again.
+# bats file_tags=slow
 
 # shellcheck disable=SC2154  # support_dir is set by env.sh
 load common

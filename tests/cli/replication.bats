@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Replicas on three nodes: equal logs, leaders and coordinators that die, racks, directories that
 # fail. The nodes are kavka's, in a lab; clusters with Apache's are in tests/interop/mixed.
+# bats file_tags=slow
 
 load common
 

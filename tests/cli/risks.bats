@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Warnings before a change, and the audit of kavka doctor, in a lab of three brokers in two racks.
 # tests/model/safety compares the predictions with their outcomes.
+# bats file_tags=slow
 
 load common
 

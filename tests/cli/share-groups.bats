@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # kafka-share-groups: list, describe, reset, delete. kafka-groups, which lists groups of all types.
 # What kavka groups does with share groups.
+# bats file_tags=slow
 
 load common
 

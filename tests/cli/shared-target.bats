@@ -2,6 +2,7 @@
 # restore and migrate leave the other topics of their target alone, and their own topics keep what
 # they inherited on the source.
 # shellcheck disable=SC2154  # common sets support_dir, and run sets stderr
+# bats file_tags=slow
 
 load common
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # kafka-streams-groups: list, describe, reset, delete, internal topics. What kavka groups does with
 # streams groups.
+# bats file_tags=slow
 
 load common
 

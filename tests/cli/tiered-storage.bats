@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Tiered storage on a directory, with one broker. tests/sim has the clusters.
+# bats file_tags=slow
 
 load common
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Keystores and truststores that dynamic configs replace, and what a restart makes of them.
+# bats file_tags=slow
 
 load common
 

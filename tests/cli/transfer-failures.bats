@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # A topic or partition that fails is reported, and neither stops the others nor ends --follow.
+# bats file_tags=slow
 
 # shellcheck disable=SC2154,SC2030,SC2031,SC2034  # variables are shared with transfer.bash
 load common

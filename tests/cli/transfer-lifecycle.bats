@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # copy, restore and migrate go by what the target holds, not only by their stored progress.
+# bats file_tags=slow
 
 # shellcheck disable=SC2154,SC2030,SC2031,SC2034  # variables are shared with transfer.bash
 load common

@@ -7,6 +7,7 @@
 # operations, [C] the Kafka for beginners course (conduktor), [P] the Packt edition of it, [R]
 # riptutorial.com/apache-kafka, [B] baeldung.com, [D] digitalocean.com, [H] Cloudera's (HDP's)
 # handbook, [G] cheat sheets and gists, [I] course material of people who asked for kavka.
+# bats file_tags=slow
 
 load common
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # The metadata quorum of three nodes, each broker and controller: voters that join, die, come back,
 # leave. The nodes are kavka's; the tests tell one story, in their order.
+# bats file_tags=slow
 
 load common
 

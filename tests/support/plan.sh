@@ -33,15 +33,11 @@ isolated()
 
 plan_prepare()
 {
-	local python
-
 	plan_length=$1
 	# shellcheck disable=SC2034  # the lanes report often enough
 	PROGRESS_S=600
 	step "packages" 900 tests/support/install-packages build run test ci peers || return
-	# A version manager's shim takes longer to start than most of the scripts take to run.
-	python=$(python3 -c 'import sys; print(sys.executable)')
-	PATH=${python%/*}:$PATH
+	bypass_python_shim
 	# Objects are shared between checkouts.
 	export CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_DIR=$KAVKA_CACHE/ccache
 	export CCACHE_BASEDIR=${top_dir:?} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
@@ -271,7 +267,7 @@ core()
 	isolated "core interop" 300 env COUNT=10000 tests/interop/run kavka kcat librdkafka
 }
 
-# The suites of ./check, with only the fallbacks of the platform layer.
+# The suites of ./check --full, with only the fallbacks of the platform layer.
 portable()
 {
 	local -x KAVKA_BUILD=$top_dir/build/portable KAVKA_BIN=$top_dir/build/portable/kavka

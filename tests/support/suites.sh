@@ -39,6 +39,15 @@ suites_omitted=$suites_logs/omitted
 suites_passed=
 suites_pattern=
 
+# A version manager's shim takes longer to start than most of the scripts take to run.
+bypass_python_shim()
+{
+	local python
+
+	python=$(python3 -c 'import sys; print(sys.executable)')
+	[ "$python" -ef "$(command -v python3)" ] || PATH=${python%/*}:$PATH
+}
+
 # figures LOG: "passed failed", from the closing line of a run script, ctest or unittest, or TAP.
 figures()
 {
