@@ -15,7 +15,8 @@ int lazy_load(const char *soname, const char *package, const char *const *names,
 	soname = os_library_name(soname, file_name);
 	handle = dlopen(soname, RTLD_NOW);
 	if (!handle)
-		return err_set(err, E_NOT_FOUND, "needs %s (apt install %s)", soname, package);
+		return err_set(err, E_NOT_FOUND, "needs %s (apt install %s): %s", soname, package,
+			       dlerror());
 	for (size_t i = 0; i < count; i++, field += sizeof(void *)) {
 		void *function = dlsym(handle, names[i]);
 

@@ -22,7 +22,7 @@
 
 /* Loads `soname`, fills the `count` function pointers at `functions` in the order of `names`.
  * `package`: Debian's name of it, for the message.
- * 0 or E_NOT_FOUND: "needs libcurl.so.4 (apt install libcurl4)". */
+ * 0 or E_NOT_FOUND: "needs libcurl.so.4 (apt install libcurl4): LOADER'S ERROR". */
 MUST_USE int lazy_load(const char *soname, const char *package, const char *const *names,
 		       size_t count, void *functions, struct err *err);
 

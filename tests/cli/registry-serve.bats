@@ -431,6 +431,13 @@ serve_compacted()
 	[ "$(curl -sS --cacert cert.pem "$url/subjects" | jq .error_code)" = 401 ]
 }
 
+@test "registry: a library that fails to load shows the loader's error" {
+	needs_linux "LD_LIBRARY_PATH"
+	echo broken >libcurl.so.4
+	LD_LIBRARY_PATH=$PWD run ! "$KAVKA_BIN" registry list --registry http://127.0.0.1:1
+	[[ $output == *"needs libcurl.so.4"*"$PWD/libcurl.so.4: "* ]]
+}
+
 @test "lab up --registry: the profile names it, and it restarts with the lab" {
 	needs_linux "way to recognize the owner"
 	export XDG_CONFIG_HOME=$BATS_TEST_TMPDIR
