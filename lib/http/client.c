@@ -70,15 +70,28 @@ void http_client_set_stores(const struct curl_library *library, CURL *curl,
 
 static void set_system_cas(CURL *curl)
 {
-	const char *default_file = NULL, *default_dir = NULL, *file;
+	const char *default_file = NULL, *default_dir = NULL;
+	struct system_ca ca;
+	struct arena arena;
 
 	lib.curl_easy_getinfo(curl, CURLINFO_CAINFO, &default_file);
 	lib.curl_easy_getinfo(curl, CURLINFO_CAPATH, &default_dir);
-	file = system_ca_file(default_file, default_dir);
-	if (!file)
-		return;
-	lib.curl_easy_setopt(curl, CURLOPT_CAINFO, file);
-	lib.curl_easy_setopt(curl, CURLOPT_PROXY_CAINFO, file);
+	arena_init(&arena);
+	ca = system_ca_for_https(default_file, default_dir, &arena);
+	/* Setting an option, even to its default, can disable a native store. */
+	if (ca.file != default_file) {
+		lib.curl_easy_setopt(curl, CURLOPT_CAINFO, ca.file);
+		lib.curl_easy_setopt(curl, CURLOPT_PROXY_CAINFO, ca.file);
+	}
+	if (ca.dirs != default_dir) {
+		lib.curl_easy_setopt(curl, CURLOPT_CAPATH, ca.dirs);
+		lib.curl_easy_setopt(curl, CURLOPT_PROXY_CAPATH, ca.dirs);
+	}
+	if (ca.pem) {
+		set_pem(&lib, curl, CURLOPT_CAINFO_BLOB, ca.pem);
+		set_pem(&lib, curl, CURLOPT_PROXY_CAINFO_BLOB, ca.pem);
+	}
+	arena_fini(&arena);
 }
 
 static void set_security(CURL *curl, const struct http_request *r)
@@ -87,6 +100,8 @@ static void set_security(CURL *curl, const struct http_request *r)
 	set_system_cas(curl); /* first, because a truststore replaces them */
 	http_client_set_stores(&lib, curl, &r->stores);
 	if (r->ca_directory) {
+		if (!r->stores.trusted)
+			lib.curl_easy_setopt(curl, CURLOPT_CAINFO_BLOB, NULL);
 		lib.curl_easy_setopt(curl, CURLOPT_CAINFO, NULL);
 		lib.curl_easy_setopt(curl, CURLOPT_CAPATH, r->ca_directory);
 	}

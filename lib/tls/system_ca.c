@@ -4,6 +4,7 @@
 #include "base/text_file.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #define BUNDLE_BYTES_MAX (4 << 20)
@@ -22,27 +23,33 @@ static bool exists(const char *path)
 	return path && access(path, F_OK) == 0;
 }
 
+static bool defaults_apply(const char *default_file, const char *default_dir)
+{
+	return (!default_file && !default_dir) || exists(default_file) || exists(default_dir);
+}
+
+static const char *distribution_file(void)
+{
+	const char *const *file = distribution_files;
+
+	while (*file && !exists(*file))
+		file++;
+	return *file;
+}
+
 const char *system_ca_file(const char *default_file, const char *default_dir)
 {
 	const char *chosen = getenv("SSL_CERT_FILE");
 
-	if (!default_file && !default_dir)
-		return NULL;
-	if (exists(default_file) || exists(default_dir))
+	if (defaults_apply(default_file, default_dir))
 		return NULL;
 	/* Even if it is missing: a typing error must not widen the trust. */
-	if (chosen)
-		return chosen;
-	for (const char *const *file = distribution_files; *file; file++)
-		if (exists(*file))
-			return *file;
-	return NULL;
+	return chosen ? chosen : distribution_file();
 }
 
-const char *system_ca_append(const char *pem, struct arena *arena)
+/* Returns `pem` itself if the file cannot be read. */
+static const char *append_file(const char *pem, const char *path, struct arena *arena)
 {
-	/* No file has the empty name, so this finds the distribution's. */
-	const char *path = system_ca_file("", NULL);
 	char *bundle;
 	size_t len;
 
@@ -51,6 +58,28 @@ const char *system_ca_append(const char *pem, struct arena *arena)
 	pem = arena_printf(arena, "%s%s\n", pem, bundle);
 	free(bundle);
 	return pem;
+}
+
+const char *system_ca_append(const char *pem, struct arena *arena)
+{
+	return append_file(append_file(pem, distribution_file(), arena), getenv("SSL_CERT_FILE"),
+			   arena);
+}
+
+struct system_ca system_ca_for_https(const char *default_file, const char *default_dir,
+				     struct arena *arena)
+{
+	struct system_ca ca = {.file = default_file, .dirs = default_dir};
+	const char *pem = append_file("", getenv("SSL_CERT_FILE"), arena);
+	const char *dirs = getenv("SSL_CERT_DIR");
+
+	if (!defaults_apply(default_file, default_dir))
+		ca.file = distribution_file();
+	if (strstr(pem, "CERTIFICATE-----"))
+		ca.pem = append_file(pem, ca.file, arena);
+	if (dirs && *dirs)
+		ca.dirs = default_dir ? arena_printf(arena, "%s:%s", dirs, default_dir) : dirs;
+	return ca;
 }
 
 void system_ca_allow_fallback(bool is_allowed)

@@ -19,7 +19,19 @@
  * substitute. */
 const char *system_ca_file(const char *default_file, const char *default_dir);
 
-/* `pem`, followed by the system's CAs if they can be read. */
+/* Each member may be NULL. */
+struct system_ca {
+	const char *file;
+	const char *pem;  /* replaces `file` */
+	const char *dirs; /* hashed directories, separated by colons */
+};
+
+/* The system's CAs, given libcurl's compiled-in locations, plus those of $SSL_CERT_FILE and
+ * $SSL_CERT_DIR, which libcurl ignores. A location without certificates adds none. */
+struct system_ca system_ca_for_https(const char *default_file, const char *default_dir,
+				     struct arena *arena);
+
+/* `pem`, followed by the system's CAs and those of $SSL_CERT_FILE, if they can be read. */
 const char *system_ca_append(const char *pem, struct arena *arena);
 
 /* As in Java, the truststore of TRUSTSTORE_PROPERTY replaces the system's CAs. A process may allow

@@ -239,7 +239,7 @@ round_trip()
 		run -0 --separate-stderr kavka consumer "$T" --from-beginning --exit -b "$TLS" \
 			--command-property security.protocol=SSL --value-format avro "${registry[@]}"
 		[ "$output" = '{"id":7}' ]
-		VARIABLES=SSL_CERT_FILE=/missing run ! kavka registry list "${registry[@]}"
+		VARIABLES=SSL_CERT_FILE=/missing run -0 kavka registry list "${registry[@]}"
 		rm "$ROOT$file"
 	done
 }

@@ -5,6 +5,7 @@
 #include "tls/system_ca.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define MISSING TESTS_DIR "/missing"
 
@@ -25,11 +26,33 @@ static void the_variable_precedes_the_distribution(void **state)
 	assert_string_equal(system_ca_file(MISSING, NULL), "/chosen.pem");
 }
 
+static void https_keeps_the_defaults_beside_the_variables(void **state)
+{
+	struct system_ca ca;
+	struct arena arena;
+
+	(void)state;
+	arena_init(&arena);
+	/* This line makes the file pass for PEM: -----BEGIN CERTIFICATE----- */
+	assert_int_equal(setenv("SSL_CERT_FILE", TESTS_DIR "/unit/lib/tls/test_system_ca.c", 1), 0);
+	assert_int_equal(setenv("SSL_CERT_DIR", "/chosen", 1), 0);
+	ca = system_ca_for_https(TESTS_DIR "/all", "/system", &arena);
+	assert_string_equal(ca.dirs, "/chosen:/system");
+	assert_non_null(strstr(ca.pem, "BEGIN CERTIFICATE"));
+	assert_non_null(strstr(ca.pem, "\n#!/usr/bin/env bash\n"));
+	assert_int_equal(setenv("SSL_CERT_FILE", MISSING, 1), 0);
+	ca = system_ca_for_https(TESTS_DIR "/all", "/system", &arena);
+	assert_null(ca.pem);
+	assert_string_equal(ca.file, TESTS_DIR "/all");
+	arena_fini(&arena);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(defaults_that_exist_are_kept),
 		cmocka_unit_test(the_variable_precedes_the_distribution),
+		cmocka_unit_test(https_keeps_the_defaults_beside_the_variables),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
