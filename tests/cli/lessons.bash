@@ -5,6 +5,9 @@
 # The owner of a lab types kavka's command lines. In a class, the student and the teacher type
 # Apache's. The .bats files are separate so that their labs run in parallel.
 
+# LESSON:STEP for each step whose subject is a warning. All others must be quiet.
+declare -ga demonstrated_warnings=(keys:4)
+
 # as USER ARGUMENT...: kavka with that user's home.
 as()
 {
@@ -144,6 +147,8 @@ enter()
 must_enter()
 {
 	wait_for 60 enter "$@" || { echo "step $1: $printed" >&2; return 1; }
+	[[ $printed != *": warning: "* || " ${demonstrated_warnings[*]} " == *" $lesson:$1 "* ]] ||
+		{ echo "step $1 warns: $printed" >&2; return 1; }
 }
 
 # has_printed PATTERN

@@ -18,11 +18,11 @@ from functools import partial
 from pathlib import Path
 
 import tables
-from shell import DEADLINE_S, TOP, Failure, finish, start
+from shell import DEADLINE_S, TOP, WARNING, Failure, finish, reject_warnings, start
 
 PROMPT = re.compile(r"(?:\$|kafka\{?([\d,]+)\}?#) (.*)")
 QUERY = re.compile(r"\b(describe|list|ps|top|curl|log-dirs|verify)\b|--exit")
-ERROR = re.compile(r"^kavka [a-z -]+: ", re.MULTILINE)
+ERROR = re.compile(r"^kavka [a-z -]+: (?!warning: )", re.MULTILINE)
 VARYING = re.compile(
     r"(?<![\w-])[\w-]{22}(?![\w-])|[\d.]+ m?s\b|\d[\d.]+|(?:Leader|Replicas):\s+[\d,]+"
 )
@@ -60,6 +60,8 @@ FIXTURES = {
 }
 # Page -> the page that it continues, and the heading up to which that one is run first.
 CONTINUES = {"docs/recovery.md": ("docs/operations.md", "\n## Sizing")}
+# Pages whose commands may print a warning only if the page shows one.
+QUIET = ("README.md", "docs/tour.md", "docs/data.md", "docs/scripting.md")
 # Absolute paths that would reach beyond the test.
 REPLACEMENTS = {"/tmp/tour": "tour"}
 
@@ -70,6 +72,7 @@ class Example:
     machines: list[str]
     command: str
     output: str = ""
+    must_be_quiet: bool = False
 
     def is_incomplete(self):
         if "<<" in self.command:
@@ -152,7 +155,7 @@ def run_on(machine, example, directory):
             if must_run:
                 finish(start(script, directory, output.name, prefix), accepted)
             if prints(output.read_text(errors="replace"), shown):
-                return
+                break
             must_run = not command.endswith("&")
             may_repeat = not must_run or bool(QUERY.search(command))
             failure = Failure("the output differs from the page")
@@ -161,6 +164,8 @@ def run_on(machine, example, directory):
         if not may_repeat or time.monotonic() > deadline:
             raise failure
         time.sleep(0.25)
+    if example.must_be_quiet and not WARNING.search(shown):
+        reject_warnings(output)
 
 
 def run_example(example, directory):
@@ -194,5 +199,6 @@ def steps(page, directory):
         for example in examples_of((TOP / first).read_text().partition(heading)[0]):
             yield f"fixture of {page}: {example.command}", partial(run_example, example, directory)
     for example in examples:
+        example.must_be_quiet = page in QUIET
         name = f"{page}:{example.line_number}: {example.command.splitlines()[0]}"
         yield name, partial(run_example, example, directory)

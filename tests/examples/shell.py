@@ -1,6 +1,7 @@
 """Runs shell scripts in a scratch directory that is also their home."""
 
 import os
+import re
 import subprocess
 from pathlib import Path
 
@@ -8,10 +9,17 @@ TOP = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ.get("KAVKA_BUILD", TOP / "build/release"))
 KAVKA = Path(os.environ.get("KAVKA_BIN", BUILD / "kavka")).resolve()
 DEADLINE_S = 120
+WARNING = re.compile(r"^kavka[a-z -]*: warning: .*", re.MULTILINE)
 
 
 class Failure(Exception):
     pass
+
+
+def reject_warnings(output):
+    """An ordinary run is quiet."""
+    if warning := WARNING.search(output.read_text(errors="replace")):
+        raise Failure(f"it warns: {warning[0]}")
 
 
 def start(script, directory, output_name="output", prefix=()):
