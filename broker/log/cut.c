@@ -54,6 +54,14 @@ static void truncation_begins(struct log *log)
 		cleaner_forget(log->cleaner, log);
 }
 
+/* A mark that outlived a truncation below it would delete the records that are appended next. */
+static int remove_start_mark_above(struct log *log, int64_t offset, struct err *err)
+{
+	int rc = log->marked_start_offset > offset ? log_unmark_start(log) : 0;
+
+	return rc < 0 ? log_error(log, rc, err, "removing the start mark") : 0;
+}
+
 /* First of all: recovery takes a snapshot as evidence of what was flushed. */
 static int remove_snapshots_above(struct log *log, int64_t offset)
 {
@@ -65,6 +73,8 @@ int log_truncate_fully(struct log *log, int64_t offset, struct err *err)
 	bool was_empty = log->size_bytes == 0 && log->epochs.count == 0;
 	int rc = log_usable(log, err);
 
+	if (rc == 0)
+		rc = remove_start_mark_above(log, offset, err);
 	if (rc < 0)
 		return rc;
 	say_info("%s: truncating fully, restarting at offset %" PRId64, log->name, offset);
@@ -159,6 +169,9 @@ int log_truncate_to(struct log *log, int64_t offset, struct err *err)
 	rc = offset < log->reported_point ? segment_mark(s) : 0;
 	if (rc < 0)
 		return log_error(log, rc, err, "truncating");
+	rc = remove_start_mark_above(log, offset, err);
+	if (rc < 0)
+		return rc;
 	say_info("%s: truncating to offset %" PRId64, log->name, offset);
 	truncation_begins(log);
 	log_cancel_patch(log, s);
@@ -401,6 +414,9 @@ static int retention_delete(struct log *log, size_t count, struct err *err)
 	rc = snapshot_doom_below(log, log->segments[0]->base_offset);
 	if (rc < 0)
 		return log_error(log, rc, err, "removing producer snapshots");
+	rc = log_wants_start_checkpoint(log) ? 0 : log_unmark_start(log);
+	if (rc < 0)
+		return log_error(log, rc, err, "removing the start mark");
 	say_info("%s: deleted %zu segments from offset %" PRId64 ", now starting at %" PRId64 "%s",
 		 log->name, count, before, log->start_offset,
 		 log->remote_start_offset >= 0 ? " locally" : "");

@@ -8,6 +8,7 @@
  *	X.reindex.deleted	the indexes of segment X are half-built
  *	X.damaged.deleted	segment X awaits repair
  *	X.missing.deleted	segment X is a placeholder for missing ones
+ *	X.start.deleted		the log starts at offset X: see start_mark.c
  *	incomplete.deleted	see log_set_incomplete()
  *	LOG_INVENTORY_FILE	see inventory.c
  * Source: LogLoader.java. */
@@ -34,6 +35,7 @@ enum file_kind {
 	FILE_REINDEX,
 	FILE_DAMAGED,
 	FILE_PLACEHOLDER,
+	FILE_START,
 	FILE_KINDS
 };
 enum file_state { FILE_PLAIN, FILE_DELETED, FILE_CLEANED, FILE_SWAP, FILE_STATES };
@@ -41,6 +43,7 @@ enum file_state { FILE_PLAIN, FILE_DELETED, FILE_CLEANED, FILE_SWAP, FILE_STATES
 static const char *const kind_suffixes[FILE_KINDS] = {
 	".log", ".index", ".timeindex", ".txnindex", ".snapshot", SEGMENT_MARK_SUFFIX,
 	SEGMENT_REINDEX_SUFFIX, SEGMENT_DAMAGED_SUFFIX, SEGMENT_PLACEHOLDER_SUFFIX,
+	START_MARK_SUFFIX,
 };
 static const char *const state_suffixes[FILE_STATES] = {"", ".deleted", ".cleaned", ".swap"};
 
@@ -238,6 +241,28 @@ static int remove_leftovers(struct log *log, struct found_list *list)
 	return 0;
 }
 
+/* Keeps the highest one. After a clean shutdown the checkpoint is current, whereas a release that
+ * ignores the mark may have truncated the log below it. */
+static int load_start_mark(struct log *log, struct found_list *list)
+{
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < list->count; i++) {
+		struct found *f = &list->items[i];
+
+		if (f->kind != FILE_START || f->state != FILE_PLAIN)
+			continue;
+		if (log->options->was_clean || f->base <= log->marked_start_offset) {
+			rc = found_remove(log, f);
+			continue;
+		}
+		rc = log_unmark_start(log);
+		log->marked_start_offset = f->base;
+		f->is_gone = true; /* from the list: it belongs to no segment */
+	}
+	return rc;
+}
+
 static struct segment *segment_by_base(const struct log *log, int64_t base)
 {
 	ssize_t at = log_segment_index(log, base);
@@ -397,6 +422,8 @@ int log_load_segments(struct log *log, int64_t *recover_from, struct err *err)
 	log->has_inventory = list.has_inventory;
 	if (rc == 0 && list.has_swap_file)
 		rc = inventory_remove(log);
+	if (rc == 0)
+		rc = load_start_mark(log, &list);
 	if (rc == 0)
 		rc = remove_leftovers(log, &list);
 	if (rc == 0)

@@ -471,7 +471,7 @@ static void open_remote_start(struct log *log, int64_t checkpointed_offset)
 	int64_t offset = checkpointed_offset;
 
 	if (log->epochs.count > 0)
-		offset = log->epochs.entries[0].start_offset;
+		offset = MAX(log->epochs.entries[0].start_offset, log->marked_start_offset);
 	else if (!log->epochs.is_lost)
 		return;
 	if (log->tiering != LOG_TIERING_OFF && offset < log->start_offset)
@@ -484,6 +484,7 @@ static int open_offsets(struct log *log, int64_t recover_from, struct err *err)
 	int64_t wanted_start = checkpointed_start(log);
 	int rc;
 
+	wanted_start = MAX(wanted_start, log->marked_start_offset);
 	log->start_offset = MAX(wanted_start, log->segments[0]->base_offset);
 	open_remote_start(log, wanted_start);
 	if (recover_from != INT64_MAX) {

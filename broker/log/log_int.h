@@ -492,6 +492,7 @@ struct log {
 	struct list_node doomed;
 	struct log_sync sync;
 	int64_t stored_start_offset;	/* in the file, if epochs.is_start_unwritten */
+	int64_t marked_start_offset;	/* of the start mark; 0: there is none */
 	int64_t synced_snapshot_offset;	/* retention has requested syncs up to this snapshot */
 	int retention_wait_ms;		/* until an unfinished retention continues; else 0 */
 	struct list_node index_link;	/* of the pool's index_queue */
@@ -593,6 +594,12 @@ void log_pool_retry_syncs(struct log_pool *pool);
 /* For a rename that the next start repeats or tolerates if it was lost: syncs the directory, in
  * the background unless the thread may block. -errno. */
 MUST_USE int directory_sync(struct env *env, const char *path);
+
+/* ---- The start mark (start_mark.c) ----------------------------------------------------------- */
+
+#define START_MARK_SUFFIX ".start.deleted"
+/* Removes it, if there is one. -errno. */
+MUST_USE int log_unmark_start(struct log *log);
 
 /* ---- Lost segments (loss.c) ------------------------------------------------------------------ */
 

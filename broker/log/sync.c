@@ -25,8 +25,8 @@
  *	flush.messages: the same
  *		-> the high watermark, an acks=1 response, a follower's next fetch
  *	log start: leader epochs; directory
- *		-> deleting local and remote segments, the log start checkpoint; as in Kafka,
- *		   not the response to DeleteRecords
+ *		-> deleting local and remote segments, the log start checkpoint; the response to
+ *		   DeleteRecords needs only the start mark (start_mark.c)
  *	local start of a tiered log: producer snapshots and leader epochs; directory
  *		-> deleting the local segments
  *	restart after the remote segments: producer snapshot and leader epochs; the segment's name

@@ -177,6 +177,8 @@ static void follow_marks(struct partition *p, const struct fetch_response_partit
 		rc = log_follow_start(
 			p->log, FAULT(follower_deletes_all) ? high_watermark : in->log_start_offset,
 			&err);
+		if (rc == 0) /* the next fetch acknowledges it */
+			rc = log_mark_start(p->log, &err);
 		partition_tick_soon(p);
 		partition_wake(p);
 	}

@@ -191,6 +191,8 @@ static int move_swap(struct partition *p, struct err *err)
 	}
 	rc = log_follow_start(p->future, log_start_offset(old), err);
 	if (rc == 0)
+		rc = log_mark_start(p->future, err);
+	if (rc == 0)
 		rc = log_flush(p->future, err);
 	/* Nothing that is durable may become less so, and old records are, flushed or not. */
 	if (p->future_flush_offset < 0)

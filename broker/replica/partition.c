@@ -511,6 +511,8 @@ enum kafka_error partition_delete_records(struct partition *p, int64_t offset,
 		return KERR_OFFSET_OUT_OF_RANGE;
 	replica_set_enter(p->set);
 	rc = log_move_start(p->log, offset, &err);
+	if (rc == 0)
+		rc = log_mark_start(p->log, &err);
 	error = rc < 0 ? partition_log_error(p, rc, &err) : KERR_NONE;
 	partition_tick_soon(p);
 	partition_wake(p);

@@ -272,6 +272,8 @@ static int rebuild_take_state(struct rebuild *r, struct err *err)
 	if (rc == 0)
 		rc = log_follow_start(r->copy, log_start_offset(p->log), err);
 	if (rc == 0)
+		rc = log_mark_start(r->copy, err);
+	if (rc == 0)
 		rc = log_set_incomplete(r->copy, log_is_incomplete(p->log), err);
 	(void)log_set_high_watermark(r->copy,
 				     MAX(log_high_watermark(p->log), r->source_end_offset));
