@@ -29,8 +29,10 @@ struct broker_track {
 	struct broker_heartbeat_request_log_end *log_ends; /* of the last heartbeat, sorted */
 	size_t log_end_count;
 	bool cannot_report;
-	bool is_awaited;        /* by an election, since the last retry */
-	int64_t await_until_us; /* 0: not set */
+	struct election_wait {
+		bool is_active;   /* since the last retry */
+		int64_t until_us; /* 0: not set */
+	} report_wait, return_wait;
 };
 
 /* An image whose last record is not committed yet. */
@@ -242,8 +244,8 @@ void unclean_note_heartbeat(struct controller *c, const struct broker_heartbeat_
 /* A live replica's report for the partition's present state; NULL: none. */
 const struct broker_heartbeat_request_log_end *unclean_log_end(const struct partition_change *p,
 							       int32_t broker_id);
-/* Returns the replica to elect, or NO_LEADER with p->awaits_report. `default_id` is Apache Kafka's
- * choice: the last known leader, or the first online replica. */
+/* Returns the replica to elect, or NO_LEADER while the election waits. `default_id` is Apache
+ * Kafka's choice: the last known leader, or the first online replica. */
 int32_t unclean_choose(struct partition_change *p, int32_t default_id, bool is_last_leader);
 /* Repeats the elections that wait. Due at c->retry_elections_us. */
 void unclean_retry(struct controller *c);

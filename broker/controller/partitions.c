@@ -239,7 +239,7 @@ static bool last_known(struct partition_change *p, struct outcome *o)
 	    !partition_replica_is_online(p, last.ids[0]))
 		return false;
 	o->leader = unclean_choose(p, last.ids[0], true);
-	o->is_unclean = !p->awaits_report;
+	o->is_unclean = o->leader != NO_LEADER;
 	return true;
 }
 
@@ -262,7 +262,7 @@ static void elect(struct partition_change *p, struct outcome *o)
 		if (!partition_replica_is_online(p, p->replicas.ids[i]))
 			continue;
 		o->leader = unclean_choose(p, p->replicas.ids[i], false);
-		o->is_unclean = !p->awaits_report;
+		o->is_unclean = o->leader != NO_LEADER;
 		return;
 	}
 	o->leader = NO_LEADER;

@@ -11,7 +11,11 @@
  * It starts from Apache Kafka's choice, and replaces that only by a log that is known to be
  * better. If the loss has been accepted, that may be the log of a withdrawn replica, which lacks
  * fewer records than the others. The election then resets its directory to UNASSIGNED, which puts
- * it online and tells it to lead. */
+ * it online and tells it to lead.
+ *
+ * A last leader that returns from a power loss may report a high watermark beyond its log end.
+ * Electing it would make the others truncate committed records, so the election first waits a few
+ * sessions for the brokers that are still down, unless the loss has been accepted. */
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/say.h"
@@ -23,6 +27,8 @@
 #define SAY_PLACE "broker/controller"
 /* Between attempts, unless an awaited heartbeat arrives. */
 #define RETRY_US (INT64_C(500) * 1000)
+/* A broker that has crashed may need one session just to register again. */
+#define RETURN_WAIT_SESSIONS 3
 
 /* ---- Reports --------------------------------------------------------------------------------- */
 
@@ -47,7 +53,7 @@ void unclean_note_heartbeat(struct controller *c, const struct broker_heartbeat_
 		memcpy(t->log_ends, r->log_ends, t->log_end_count * sizeof(*t->log_ends));
 		qsort(t->log_ends, t->log_end_count, sizeof(*t->log_ends), log_end_cmp);
 	}
-	if (t->is_awaited)
+	if (t->report_wait.is_active)
 		c->retry_elections_us = 0;
 }
 
@@ -68,20 +74,49 @@ const struct broker_heartbeat_request_log_end *unclean_log_end(const struct part
 
 /* ---- Waiting --------------------------------------------------------------------------------- */
 
-/* Returns whether a missing report is still worth waiting for. */
-static bool unclean_await(struct controller *c, int32_t broker_id)
+/* Starts or continues a wait, and returns whether it has time left. */
+static bool wait_continue(struct controller *c, struct election_wait *wait, int session_count)
 {
-	struct broker_track *t = track_of(c, broker_id);
+	int64_t session_us = config_i64(c->config, CONFIG_BROKER_SESSION_TIMEOUT_MS) * 1000;
 	int64_t now_us = env_mono_us(c->env);
 
-	if (t->cannot_report)
-		return false;
-	if (t->await_until_us == 0)
-		t->await_until_us =
-			now_us + config_i64(c->config, CONFIG_BROKER_SESSION_TIMEOUT_MS) * 1000;
-	t->is_awaited = true;
+	if (wait->until_us == 0)
+		wait->until_us = now_us + session_count * session_us;
+	wait->is_active = true;
 	c->retry_elections_us = MIN(c->retry_elections_us, now_us + RETRY_US);
-	return now_us < t->await_until_us;
+	return now_us < wait->until_us;
+}
+
+/* Returns whether a missing report is still worth waiting for. */
+static bool unclean_await_report(struct controller *c, int32_t broker_id)
+{
+	struct broker_track *t = track_of(c, broker_id);
+
+	return !t->cannot_report && wait_continue(c, &t->report_wait, 1);
+}
+
+/* Returns whether the last leader's log is short, and an absent replica still worth waiting for. */
+static bool unclean_await_return(const struct partition_change *p, int32_t leader_id)
+{
+	const struct broker_heartbeat_request_log_end *end = unclean_log_end(p, leader_id);
+	bool waits = false;
+
+	if (!end || end->high_watermark <= end->end_offset)
+		return false;
+	for (uint32_t i = 0; i < p->replicas.count; i++) {
+		int32_t id = p->replicas.ids[i];
+		struct broker_track *t = track_of(p->ch->c, id);
+
+		if (partition_replica_is_live(p, id) || t->cannot_report ||
+		    !image_broker(uncommitted(p->ch), id))
+			continue;
+		if (t->return_wait.until_us == 0)
+			say_warn("%.*s-%d: its last leader, broker %d, has lost committed records: "
+				 "delaying the election for broker %d, which may have them",
+				 STR(p->topic->name), p->partition->index, leader_id, id);
+		waits |= wait_continue(p->ch->c, &t->return_wait, RETURN_WAIT_SESSIONS);
+	}
+	return waits;
 }
 
 void unclean_retry(struct controller *c)
@@ -90,15 +125,20 @@ void unclean_retry(struct controller *c)
 
 	c->retry_elections_us = INT64_MAX;
 	for (size_t i = 0; i < c->track_count; i++)
-		c->tracks[i].is_awaited = false;
+		c->tracks[i].report_wait.is_active = c->tracks[i].return_wait.is_active = false;
 	controller_resume(c);
 	if (controller_change(c, false, partitions_elect_leaderless, &err) < 0) {
 		say_error("cannot elect leaders: %s", err_message(&err));
 		c->retry_elections_us = env_mono_us(c->env) + RETRY_US;
 	}
-	for (size_t i = 0; i < c->track_count; i++)
-		if (!c->tracks[i].is_awaited)
-			c->tracks[i].await_until_us = 0;
+	for (size_t i = 0; i < c->track_count; i++) {
+		struct broker_track *t = &c->tracks[i];
+
+		if (!t->report_wait.is_active)
+			t->report_wait.until_us = 0;
+		if (!t->return_wait.is_active)
+			t->return_wait.until_us = 0;
+	}
 }
 
 /* ---- Choosing -------------------------------------------------------------------------------- */
@@ -168,21 +208,22 @@ static int32_t unclean_best(const struct partition_change *p, int32_t from_id, b
 int32_t unclean_choose(struct partition_change *p, int32_t default_id, bool is_last_leader)
 {
 	int32_t best_id = default_id, unknown_id = NO_NODE;
+	bool may_wait = is_last_leader && p->election != ELECT_UNCLEAN && p->replicas.count > 1;
 	uint32_t live_count = 0;
 
 	for (uint32_t i = 0; i < p->replicas.count; i++)
 		live_count += partition_replica_is_live(p, p->replicas.ids[i]);
-	if ((live_count == 1 && !p->is_dry_run) || FAULT(unclean_by_order))
+	if ((live_count == 1 && !may_wait && !p->is_dry_run) || FAULT(unclean_by_order))
 		return default_id;
 	for (uint32_t i = 0; i < p->replicas.count; i++) {
 		int32_t id = p->replicas.ids[i];
 
 		if (partition_replica_is_live(p, id) && !unclean_log_end(p, id)) {
 			unknown_id = id;
-			p->awaits_report |= unclean_await(p->ch->c, id);
+			p->awaits_report |= unclean_await_report(p->ch->c, id);
 		}
 	}
-	if (p->awaits_report)
+	if ((may_wait && unclean_await_return(p, default_id)) || p->awaits_report)
 		return NO_LEADER;
 	/* A log may supersede the last leader's only by way of another, since a crash can set its
 	 * high watermark back. */
@@ -190,7 +231,7 @@ int32_t unclean_choose(struct partition_change *p, int32_t default_id, bool is_l
 		from_id = best_id;
 		best_id = unclean_best(p, from_id, is_last_leader);
 	}
-	if (p->is_dry_run)
+	if (p->is_dry_run || live_count == 1)
 		return best_id;
 	const struct broker_heartbeat_request_log_end *best = unclean_log_end(p, best_id);
 

@@ -280,6 +280,8 @@ static void opened_log(struct apply *a, struct opened *o, const struct image_par
 	}
 	opened_check_end(o, from);
 	withdrawal_note_damage(p);
+	if (log_end_offset(p->log) < o->options.high_watermark && !partition_is_incomplete(p))
+		p->lost_end_offset = o->options.high_watermark;
 	withdrawal_review(p, from);
 	if (set->options.dir_chosen && !uuid_eq(p->assigned_dir, partition_wanted_dir(p)))
 		set->options.dir_chosen(set->options.ctx, p);

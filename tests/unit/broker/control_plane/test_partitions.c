@@ -234,6 +234,53 @@ static void test_closed_log_of_last_leader_is_not_empty(void **state UNUSED)
 	assert_int_equal(partition("t", 0)->leader, 4);
 }
 
+/* All brokers are down when the last leader returns from a crash with 50 records. */
+static void last_leader_returns_alone(int64_t high_watermark)
+{
+	lose_leader("false");
+	world_run_for(&w, 10000);
+	incarnation++;
+	assert_int_equal(add_broker(4, "d"), 0);
+	report_committed(4, 0, 1, 50, high_watermark);
+}
+
+static void test_intact_last_leader_does_not_wait(void **state UNUSED)
+{
+	last_leader_returns_alone(50);
+	assert_int_equal(partition("t", 0)->leader, 4);
+}
+
+static void test_short_last_leader_waits_for_the_others(void **state UNUSED)
+{
+	last_leader_returns_alone(100);
+	report(2, 0, 1, 100);
+	assert_int_equal(partition("t", 0)->leader, NO_LEADER);
+	report(3, 0, 1, 110);
+	assert_int_equal(partition("t", 0)->leader, 3);
+}
+
+static void test_short_last_leader_waits_for_three_sessions(void **state UNUSED)
+{
+	last_leader_returns_alone(100);
+	for (int i = 0; i < 6; i++) {
+		assert_int_equal(partition("t", 0)->leader, NO_LEADER);
+		report_committed(4, 0, 1, 50, 100);
+		world_run_for(&w, 5000);
+	}
+	assert_int_equal(partition("t", 0)->leader, 4);
+}
+
+static void test_requested_election_ends_the_wait(void **state UNUSED)
+{
+	struct elect_leaders_request r = {.election_type = ELECTION_UNCLEAN,
+					  .topic_partitions_count = -1};
+	struct call call;
+
+	last_leader_returns_alone(100);
+	call_run(&w, &call, API_ELECT_LEADERS, 2, &r, WIRE_NEW(&w.arena, elect_leaders_response));
+	assert_int_equal(partition("t", 0)->leader, 4);
+}
+
 /* ---- AlterPartition -------------------------------------------------------------------------- */
 
 static int16_t alter_isr(int32_t leader, int32_t epoch_off, const int32_t *isr, int32_t count)
@@ -681,6 +728,10 @@ int main(void)
 		TEST(test_last_leader_yields_only_to_a_continuation),
 		TEST(test_successor_of_last_leader_yields_too),
 		TEST(test_closed_log_of_last_leader_is_not_empty),
+		TEST(test_intact_last_leader_does_not_wait),
+		TEST(test_short_last_leader_waits_for_the_others),
+		TEST(test_short_last_leader_waits_for_three_sessions),
+		TEST(test_requested_election_ends_the_wait),
 		TEST(test_alter_partition),
 		TEST(test_reassignment),
 		TEST(test_damaged_replicas_hand_over_but_stay_in_the_isr),
