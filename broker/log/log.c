@@ -664,19 +664,24 @@ struct log_options log_reopen_options(const struct log *log)
 
 /* ---- Closing --------------------------------------------------------------------------------- */
 
-static void log_close_now(struct log *log)
+void log_detach(struct log *log)
 {
-	log->is_closed = true;
 	log_cancel_patch(log, NULL);
 	list_remove(&log->sync.link);
 	list_remove(&log->index_link);
 	if (log->cleaner)
 		cleaner_forget(log->cleaner, log);
+}
+
+static void log_close_now(struct log *log)
+{
+	log->is_closed = true;
+	log_detach(log);
 	if (!log->sync.job)	/* else its end frees the log */
 		log_free(log);
 }
 
-int log_close(struct log *log, struct err *err)
+int log_finish(struct log *log, struct err *err)
 {
 	int rc = log_usable(log, err);
 
@@ -689,8 +694,13 @@ int log_close(struct log *log, struct err *err)
 		if (rc < 0)
 			rc = log_error(log, rc, err, "closing a segment");
 	}
-	if (rc == 0)
-		rc = log_checkpoint(log, err);
+	return rc < 0 ? rc : log_checkpoint(log, err);
+}
+
+int log_close(struct log *log, struct err *err)
+{
+	int rc = log_finish(log, err);
+
 	log_close_now(log);
 	return rc;
 }

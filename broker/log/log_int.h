@@ -554,6 +554,10 @@ MUST_USE int log_roll_to(struct log *log, int64_t base_offset, struct err *err);
 void log_place_note(struct log *log, const struct batch *b, int64_t pos);
 /* Batches have gone, or are elsewhere now. */
 void log_places_clear(struct log *log);
+/* Takes the log out of its pool's queues, and ends its patch and its cleaning. */
+void log_detach(struct log *log);
+/* All that log_close() writes and syncs. Only log_abandon() may follow. */
+MUST_USE int log_finish(struct log *log, struct err *err);
 /* The directory that the log's is in; free it. */
 char *log_parent_path(const struct log *log);
 /* Has log_pool_tick() write what the index files of the active segment lack, if it has records. */

@@ -26,6 +26,7 @@
 #include "base/file_ref.h"
 #include "base/list.h"
 #include "base/map.h"
+#include "base/parallel.h"
 #include "base/uuid.h"
 #include "config/config.h"
 #include "log/log.h"
@@ -89,6 +90,8 @@ struct replica_options {
 	void (*leader_lost)(void *ctx, int32_t leader_id);
 	/* A log was cleaned: cleaner-offset-checkpoint should be written. NULL: not wanted. */
 	void (*cleaned)(void *ctx);
+	/* For replica_set_close(). NULL: it closes one log after the other. */
+	parallel_fn *parallel;
 };
 
 struct replica_set;

@@ -1,6 +1,7 @@
 /* The set: finding partitions, what is due, failed directories, closing. */
 #include "base/mem.h"
 #include "base/say.h"
+#include "log/closing.h"
 #include "metadata/features.h"
 #include "replica/fetcher.h"
 #include "replica/found.h"
@@ -546,32 +547,47 @@ void replica_set_report(struct replica_set *set,
 	found_report(set, line, ctx);
 }
 
-static int partition_close(struct partition *p)
-{
-	struct log *log = p->log;
-	int64_t start_offset = partition_log_start_offset(p);
-	int64_t end_offset = partition_log_end_offset(p);
-	struct err err = {0};
-	int rc;
+/* A partition whose log is being closed, and its checkpoints if that succeeds. */
+struct closed_partition {
+	struct partition *partition;
+	int64_t start_offset, end_offset;
+};
 
-	replica_set_free_dead(p);
-	repair_stop(p);
-	salvage_stop(p);
-	partition_leave_move(p);
-	if (!log)
-		return partition_is_closed(p) && p->withdrawal->options.was_clean ? 0 : E_OFFLINE;
-	p->last_report = xcalloc(1, sizeof(*p->last_report));
-	(void)partition_report(p, p->last_report);
-	p->log = NULL;
-	p->role = PARTITION_OFFLINE;
-	rc = log_close(log, &err);
-	if (rc < 0) {
-		say_error("%.*s-%d: cannot close: %s", STR(p->topic), p->index, err_message(&err));
-		return rc;
+/* Closes the open logs, and clears `clean` for the directories of those that fail. */
+static int replica_set_close_logs(struct replica_set *set, bool *clean)
+{
+	size_t count_max = set->partitions.count + 1, count = 0;
+	struct closed_partition *closed = xcalloc(count_max, sizeof(*closed));
+	struct log **logs = xcalloc(count_max, sizeof(struct log *));
+	int *results = xcalloc(count_max, sizeof(*results));
+	int rc = 0;
+
+	REPLICA_SET_FOREACH (set, p) {
+		if (!p->log)
+			continue;
+		p->last_report = xcalloc(1, sizeof(*p->last_report));
+		(void)partition_report(p, p->last_report);
+		closed[count] = (struct closed_partition){p, log_start_offset(p->log),
+							  log_end_offset(p->log)};
+		logs[count++] = p->log;
+		p->log = NULL;
 	}
-	p->last_report->recovery_point = end_offset;
-	p->last_report->log_start_offset = start_offset;
-	return 0;
+	log_close_all(set->pool, logs, count, results, set->options.parallel);
+	for (size_t i = 0; i < count; i++) {
+		struct partition *p = closed[i].partition;
+
+		if (results[i] < 0) {
+			clean[p->dir] = false;
+			rc = rc < 0 ? rc : results[i];
+			continue;
+		}
+		p->last_report->recovery_point = closed[i].end_offset;
+		p->last_report->log_start_offset = closed[i].start_offset;
+	}
+	free(results);
+	free(logs);
+	free(closed);
+	return rc;
 }
 
 bool replica_set_drain(struct replica_set *set)
@@ -581,7 +597,7 @@ bool replica_set_drain(struct replica_set *set)
 
 int replica_set_close(struct replica_set *set, bool *clean)
 {
-	int result = 0;
+	int result = 0, rc;
 
 	replica_set_enter(set);
 	for (unsigned i = 0; i < set->dir_count; i++)
@@ -593,17 +609,21 @@ int replica_set_close(struct replica_set *set, bool *clean)
 	fetchers_free(set);
 	replica_set_stop_cleaning(set);
 	REPLICA_SET_FOREACH (set, p) {
-		int rc;
-
 		partition_drop_waiters(p, KERR_NOT_LEADER_OR_FOLLOWER);
-		rc = partition_close(p);
-		if (rc < 0 && p->has_dir) {
+		replica_set_free_dead(p);
+		repair_stop(p);
+		salvage_stop(p);
+		partition_leave_move(p);
+		p->role = PARTITION_OFFLINE;
+		if (p->has_dir && !p->log &&
+		    !(partition_is_closed(p) && p->withdrawal->options.was_clean)) {
 			clean[p->dir] = false;
-			result = result < 0 ? result : rc;
+			result = E_OFFLINE;
 		}
 	}
+	rc = replica_set_close_logs(set, clean);
 	replica_set_leave(set);
-	return result;
+	return result < 0 ? result : rc;
 }
 
 /* What was paid for at another rate is forgiven. */

@@ -301,6 +301,7 @@ static void shard_open(struct server_shard *s, struct server *server)
 		.has_moved = &server->has_moved,
 		.disk_is_outdated = &server->disk_is_outdated,
 		.cleaned = server_replica_cleaned,
+		.parallel = parallel_run,
 		.set_count = server->broker.shard_count - 1,
 	};
 
