@@ -101,7 +101,7 @@ static int note_written(struct log *log, const uint8_t *data, size_t len,
 	return rc;
 }
 
-/* New epochs go into the file with the next flush; until then recovery finds them in batches. */
+/* New epochs are in the file by the next flush; until then recovery finds them in batches. */
 static void note_epochs(struct log *log, const uint8_t *data, size_t len)
 {
 	struct batch b;

@@ -194,6 +194,15 @@ int log_assign_epoch(struct log *log, int32_t leader_epoch, struct err *err)
 	return rc;
 }
 
+void log_write_epochs_later(struct log *log)
+{
+	if (!log->epochs.is_unwritten || log->recovery_point == log->end_offset ||
+	    !log_has_room(log))
+		return;
+	log->sync.wanted |= SYNC_EPOCHS;
+	log_sync_start(log);
+}
+
 void log_epoch_end(const struct log *log, int32_t leader_epoch, int32_t *epoch_found,
 		   int64_t *end_offset)
 {

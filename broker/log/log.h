@@ -443,6 +443,10 @@ struct epoch_entry {
 int32_t log_latest_epoch(const struct log *log);	/* -1: none */
 /* A leader's first deed: its epoch begins at the log end. 0 or E_OFFLINE. */
 MUST_USE int log_assign_epoch(struct log *log, int32_t leader_epoch, struct err *err);
+/* Has leader-epoch-checkpoint updated in the background, instead of by the next flush. Once that
+ * file exists, recovery trusts the checkpointed recovery point: call this only when no line of an
+ * earlier log with this name is left. */
+void log_write_epochs_later(struct log *log);
 /* Answers OffsetsForLeaderEpoch: the largest epoch <= `leader_epoch` and where it ends (-1, -1 if
  * undefined; for the current latest epoch the log end). */
 void log_epoch_end(const struct log *log, int32_t leader_epoch, int32_t *epoch_found,

@@ -52,7 +52,7 @@ static void recovery_init(struct recovery *r, struct log *log)
 
 	*r = (struct recovery){.log = log, .recovery_point = log->options->recovery_point};
 	if (!log->options->was_clean) {
-		/* The first flush writes the epochs: without them the line is an earlier log's. */
+		/* A flushed log has epochs: without them the line is an earlier log's. */
 		if (log->epochs.count == 0)
 			r->recovery_point = 0;
 		/* The log was truncated below the checkpoint, and may have rolled since. */

@@ -177,6 +177,8 @@ struct replica_report {
 };
 void replica_set_report(struct replica_set *set,
 			void (*line)(void *ctx, const struct replica_report *report), void *ctx);
+/* The checkpoints of `dir` have been written, and have no line of a replica that has left. */
+void replica_set_checkpointed(struct replica_set *set, unsigned dir);
 
 /* For metrics: since the start, and now. */
 struct replica_stats {

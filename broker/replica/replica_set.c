@@ -547,6 +547,15 @@ void replica_set_report(struct replica_set *set,
 	found_report(set, line, ctx);
 }
 
+void replica_set_checkpointed(struct replica_set *set, unsigned dir)
+{
+	replica_set_enter(set);
+	REPLICA_SET_FOREACH (set, p)
+		if (p->log && p->dir == dir)
+			log_write_epochs_later(p->log);
+	replica_set_leave(set);
+}
+
 /* A partition whose log is being closed, and its checkpoints if that succeeds. */
 struct closed_partition {
 	struct partition *partition;

@@ -47,6 +47,11 @@ struct checkpoint_part {
 	struct checkpoint_round lines; /* this shard's */
 };
 
+struct checkpoint_notice {
+	struct task task;
+	unsigned dir;
+};
+
 static const struct {
 	enum log_dir_checkpoint file;
 	unsigned kind;
@@ -197,6 +202,29 @@ static void round_free(struct checkpoint_round *round)
 	free(round);
 }
 
+static void notice_arrived(struct task *task, struct shard *on)
+{
+	struct checkpoint_notice *notice = CONTAINER_OF(task, struct checkpoint_notice, task);
+
+	if (on->replicas)
+		replica_set_checkpointed(on->replicas, notice->dir);
+	free(notice);
+}
+
+/* Tells the shards that the files of `dir` are written, unless a replica may have left since. */
+static void checkpoints_notify(struct server *server, unsigned dir)
+{
+	if (atomic_load(&server->state) != SERVER_RUNNING ||
+	    (server->checkpoints_wanted[dir] & CHECKPOINT_OFFSETS))
+		return;
+	for (unsigned i = 0; i < server->broker.shard_count; i++) {
+		struct checkpoint_notice *notice = xmalloc(sizeof(*notice));
+
+		*notice = (struct checkpoint_notice){.task.run = notice_arrived, .dir = dir};
+		shard_post(server->broker.shards[i], &notice->task);
+	}
+}
+
 static void write_run(struct env_work *work)
 {
 	const struct checkpoint_write *write = CONTAINER_OF(work, struct checkpoint_write, work);
@@ -219,6 +247,8 @@ static void write_done(struct env_work *work)
 		delay_ms = SHORTAGE_RETRY_MS;
 	}
 	checkpoints_schedule(server, was_due, delay_ms);
+	if (work->rc == 0)
+		checkpoints_notify(server, write->dir);
 	if (log_dir_is_failure(work->rc))
 		server_dir_failed(&server->shards[0], write->dir,
 				  "a checkpoint could not be written");

@@ -307,9 +307,16 @@ static void checkpoint_fire(struct timer *timer)
 {
 	struct life *l = CONTAINER_OF(timer, struct life, checkpoint_timer);
 
-	for (unsigned i = 0; i < l->node->sim->dirs; i++)
-		if (l->is_running && !(l->dirs_offline & 1u << i) && !life_checkpoint(l, i))
+	for (unsigned i = 0; i < l->node->sim->dirs; i++) {
+		if (!l->is_running || (l->dirs_offline & 1u << i))
+			continue;
+		if (!life_checkpoint(l, i)) {
 			life_dir_failed(l, i, "checkpoints cannot be written");
+			continue;
+		}
+		for (unsigned k = 0; k < l->broker.shard_count; k++)
+			replica_set_checkpointed(l->shards[k].shard.replicas, i);
+	}
 	shard_timer_start(&l->shards[0].shard, timer, CHECKPOINT_MS);
 }
 
