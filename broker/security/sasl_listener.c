@@ -240,6 +240,21 @@ static int mechanism_check_module(const struct sasl_mechanism *m, struct err *er
 		       m->name, m->jaas.module);
 }
 
+/* A JAAS section that has only the modules of other mechanisms gives PLAIN no users. */
+static int plain_check_module(struct sasl_listener *l, struct sasl_mechanism *m,
+			      const struct config *config, const char *listener, struct err *err)
+{
+	if (strcmp(m->jaas.module, PLAIN_MODULE) == 0)
+		return 0;
+	if (l->mechanism_count == 1 ||
+	    mechanism_text(config, listener, m->name, "sasl.jaas.config", &l->arena))
+		return err_set(err, E_INVALID, "plain.sasl.jaas.config: expected " PLAIN_MODULE);
+	say_info("listener %s accepts no PLAIN login: its JAAS section has no PlainLoginModule",
+		 listener);
+	m->jaas.option_count = 0;
+	return 0;
+}
+
 static int mechanism_read(struct sasl_listener *l, struct sasl_mechanism *m,
 			  const struct config *config, const char *listener, struct err *err)
 {
@@ -277,8 +292,8 @@ static int mechanism_read(struct sasl_listener *l, struct sasl_mechanism *m,
 			       "principal=\"kafka/HOST@REALM\";'",
 			       listener);
 	rc = jaas ? jaas_parse(jaas, &l->arena, &m->jaas, err) : 0;
-	if (rc == 0 && strcmp(m->name, "PLAIN") == 0 && strcmp(m->jaas.module, PLAIN_MODULE) != 0)
-		rc = err_set(err, E_INVALID, "plain.sasl.jaas.config: expected " PLAIN_MODULE);
+	if (rc == 0 && strcmp(m->name, "PLAIN") == 0)
+		rc = plain_check_module(l, m, config, listener, err);
 	if (rc == 0 && jaas && strcmp(m->name, "GSSAPI") != 0)
 		rc = mechanism_check_module(m, err);
 	if (rc == 0 && strcmp(m->name, "GSSAPI") == 0)
