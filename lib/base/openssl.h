@@ -63,7 +63,7 @@
 	X(PKCS12_unpack_authsafes) X(PKCS12_unpack_p7data) X(PKCS12_unpack_p7encdata) \
 	X(PKCS12_verify_mac) X(PKCS7_free) X(PKCS8_PRIV_KEY_INFO_free) \
 	X(X509_ATTRIBUTE_get0_object) X(X509_NAME_cmp) X(X509_check_issued) \
-	X(X509_check_private_key) X(X509_up_ref) X(i2d_X509_NAME) \
+	X(X509_check_private_key) X(X509_self_signed) X(X509_up_ref) X(i2d_X509_NAME) \
 	X(X509_get_default_cert_dir) X(X509_get_default_cert_file) \
 	X(X509_STORE_new) X(X509_STORE_free) X(X509_STORE_CTX_get0_cert) \
 	X(X509_STORE_CTX_get0_param) X(X509_STORE_CTX_get0_untrusted) \
@@ -75,7 +75,7 @@
 	X(SSL_CTX_load_verify_dir) X(SSL_CTX_set_default_verify_paths) X(SSL_CTX_set_options) \
 	X(SSL_CTX_load_verify_file) X(SSL_CTX_set_default_verify_dir) \
 	X(SSL_CTX_set_session_id_context) X(SSL_CTX_set_verify) \
-	X(SSL_CTX_use_cert_and_key) X(SSL_ctrl) \
+	X(SSL_CTX_use_cert_and_key) X(SSL_ctrl) X(SSL_get0_verified_chain) \
 	X(SSL_do_handshake) X(SSL_free) X(SSL_get0_param) X(SSL_get1_peer_certificate) \
 	X(SSL_get_SSL_CTX) X(SSL_get_current_cipher) X(SSL_get_error) \
 	X(SSL_get_peer_cert_chain) X(SSL_get_verify_result) X(SSL_get_version) \
@@ -173,6 +173,7 @@ const struct openssl *openssl_get(void);
 #define X509_get_issuer_name (openssl_get()->X509_get_issuer_name)
 #define X509_get_subject_name (openssl_get()->X509_get_subject_name)
 #define X509_verify_cert (openssl_get()->X509_verify_cert)
+#define X509_self_signed (openssl_get()->X509_self_signed)
 #define X509_verify_cert_error_string (openssl_get()->X509_verify_cert_error_string)
 #define d2i_PKCS12_bio (openssl_get()->d2i_PKCS12_bio)
 #define EVP_sha1 (openssl_get()->EVP_sha1)
@@ -239,6 +240,7 @@ const struct openssl *openssl_get(void);
 #define SSL_get_current_cipher (openssl_get()->SSL_get_current_cipher)
 #define SSL_get_error (openssl_get()->SSL_get_error)
 #define SSL_get_peer_cert_chain (openssl_get()->SSL_get_peer_cert_chain)
+#define SSL_get0_verified_chain (openssl_get()->SSL_get0_verified_chain)
 #define SSL_get_verify_result (openssl_get()->SSL_get_verify_result)
 #define SSL_get_version (openssl_get()->SSL_get_version)
 #define SSL_has_pending (openssl_get()->SSL_has_pending)

@@ -63,9 +63,21 @@ const char *tls_alt_names_text(struct arena *arena, const X509 *cert)
 	return tls_bio_text(arena, bio);
 }
 
+const char *tls_verify_text(long result, STACK_OF(X509) * chain)
+{
+	/* Without key identifiers OpenSSL goes by the names alone, and looks for no issuer. */
+	if (result == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT && sk_X509_num(chain) > 0 &&
+	    X509_self_signed(sk_X509_value(chain, 0), true) != 1) {
+		ERR_clear_error();
+		return "it has the same subject as its CA, so OpenSSL takes it for a self-signed "
+		       "certificate (reissue it with another subject, for example an added OU)";
+	}
+	return X509_verify_cert_error_string(result);
+}
+
 /* Trust alone: dates and names are told apart from it. */
 static void inspect_trust(struct tls_context *tls, X509 *cert, STACK_OF(X509) * chain,
-			  struct arena *arena, struct tls_peer *out)
+			  struct tls_peer *out)
 {
 	X509_STORE_CTX *ctx = X509_STORE_CTX_new();
 
@@ -76,8 +88,7 @@ static void inspect_trust(struct tls_context *tls, X509 *cert, STACK_OF(X509) * 
 		X509_STORE_CTX_set_flags(ctx,
 					 X509_V_FLAG_NO_CHECK_TIME | X509_V_FLAG_PARTIAL_CHAIN);
 		out->is_trusted = tls_verify_chain(ctx, tls) == 1;
-		out->distrust = arena_strdup(
-			arena, X509_verify_cert_error_string(X509_STORE_CTX_get_error(ctx)));
+		out->distrust = tls_verify_text(X509_STORE_CTX_get_error(ctx), chain);
 	}
 	X509_STORE_CTX_free(ctx);
 }
@@ -111,7 +122,7 @@ void tls_peer_inspect(struct tls_session *s, const char *name, struct arena *are
 		};
 	}
 	first = sk_X509_value(chain, 0);
-	inspect_trust(tls_session_context(s), first, chain, arena, out);
+	inspect_trust(tls_session_context(s), first, chain, out);
 	if (inet_pton(AF_INET, name, address) == 1 || inet_pton(AF_INET6, name, address) == 1)
 		out->has_name = X509_check_ip_asc(first, name, 0) == 1;
 	else

@@ -79,6 +79,9 @@ const char *tls_bio_text(struct arena *arena, BIO *bio);
 const char *tls_name_text(struct arena *arena, const X509_NAME *name);
 const char *tls_alt_names_text(struct arena *arena, const X509 *cert);
 
+/* Explains the result (X509_V_*) of verifying `chain`, which may be NULL. A static text. */
+const char *tls_verify_text(long result, STACK_OF(X509) * chain);
+
 /* Sets "WHAT: OpenSSL's reason" and empties OpenSSL's queue; returns `code`. */
 int tls_error(struct err *err, int code, const char *what);
 

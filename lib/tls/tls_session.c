@@ -187,7 +187,7 @@ static int session_result(struct tls_session *s, int ret, struct err *err)
 	if (!s->is_done && verify != X509_V_OK) {
 		ERR_clear_error();
 		return err_set(err, E_AUTH, CERTIFICATE_ERROR ": %s%s",
-			       X509_verify_cert_error_string(verify),
+			       tls_verify_text(verify, SSL_get0_verified_chain(s->ssl)),
 			       s->ctx->has_default_truststore
 				       ? " (truststore set by -Djavax.net.ssl.trustStore)"
 				       : "");

@@ -70,7 +70,7 @@ static int handshake_step(SSL *ssl, const char *peer, struct err *err)
 		return tls_error(err, E_AUTH, "TLS handshake");
 	ERR_clear_error();
 	return err_set(err, E_AUTH, "the %s's certificate: %s", peer,
-		       X509_verify_cert_error_string(verified));
+		       tls_verify_text(verified, SSL_get0_verified_chain(ssl)));
 }
 
 int tls_check_handshake(const struct tls_context *client_ctx, const struct tls_context *server_ctx,
