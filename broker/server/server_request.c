@@ -16,6 +16,8 @@
 
 /* Of a client's software name and version, which its connection keeps for the metrics. */
 #define SOFTWARE_LEN_MAX 255
+/* Of a client id in an error, which must leave room for the remedy. */
+#define CLIENT_ID_LEN_MAX 100
 /* The first version of ApiVersions that has them. */
 #define SOFTWARE_SINCE_VERSION 3
 
@@ -112,6 +114,19 @@ static int request_refuse_version(struct server_request *sr)
 	return 1;
 }
 
+/* The client only sees its connection close, so the log has to identify it. */
+static int request_version_error(const struct request *r, struct err *err)
+{
+	struct str client_id = {r->client_id.data, MIN(r->client_id.len, CLIENT_ID_LEN_MAX)};
+	const char *advice = "is too new (let it negotiate versions, or configure a lower one)";
+
+	if (r->version < r->api->min_version)
+		advice = "is too old (upgrade it, or configure it for Kafka 2.1 or later)";
+	return err_set(err, E_UNSUPPORTED, "%s has no version %d (%d to %d): client id '%.*s' %s",
+		       r->api->name, r->version, r->api->min_version, r->api->max_version,
+		       STR(client_id), advice);
+}
+
 /* Reads the header. 0: the request may be handled; 1: it has its response; < 0: the connection must
  * be closed. */
 static int request_admit(struct server_request *sr, size_t *header_bytes, struct err *err)
@@ -135,8 +150,7 @@ static int request_admit(struct server_request *sr, size_t *header_bytes, struct
 		return err_set(err, E_UNSUPPORTED, "%s is not served on this listener",
 			       r->api->name);
 	if (!api_has_version(r->api, r->version))
-		return err_set(err, E_UNSUPPORTED, "%s has no version %d (%d to %d)", r->api->name,
-			       r->version, r->api->min_version, r->api->max_version);
+		return request_version_error(r, err);
 	r->is_timed = image_quota_next(r->shard->image, NULL) || request_is_sampled(r);
 	return 0;
 }
