@@ -100,6 +100,8 @@ int64_t control_broker_epoch(const struct control *c);
 /* Until on_caught_up returns: whether the broker kept running long after the end of the metadata
  * log that it started with, which is then from a disk snapshot. */
 bool control_disk_is_outdated(const struct control *c);
+/* Whether this node is a quorum by itself. */
+bool control_is_only_voter(const struct control *c);
 /* Any shard: the versions of an API that a remote active controller has reported; *max < 0: it does
  * not support the API. False: there is no such report, and this node's own versions apply. */
 static inline bool control_versions(const struct broker *b, enum api_key api, int16_t *min,

@@ -87,6 +87,11 @@ bool control_disk_is_outdated(const struct control *c)
 	return controller_fetched_unfenced_ms(c->controller) > session_ms + OUTDATED_MARGIN_MS;
 }
 
+bool control_is_only_voter(const struct control *c)
+{
+	return raft_is_alone(c->raft);
+}
+
 static void life_submit(struct control *c, enum api_key api, const void *request, void *response,
 			int64_t timeout_us, void (*done)(struct controller_op *op))
 {

@@ -207,6 +207,8 @@ int32_t raft_epoch(const struct raft *r);
 int32_t raft_leader_id(const struct raft *r);      /* -1: none known */
 /* How long ago there was last a leader that answered this node; 0 if it leads itself. */
 int64_t raft_leaderless_us(const struct raft *r);
+/* Whether this node is the only voter. */
+bool raft_is_alone(const struct raft *r);
 /* Which voters do not answer, and how many must run: one line for whoever waits for a leader. */
 void raft_describe_leaderless(const struct raft *r, char *text, size_t size);
 int64_t raft_epoch_start(const struct raft *r);    /* leader only */

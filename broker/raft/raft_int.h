@@ -373,8 +373,6 @@ void raft_forget_told(struct raft *r);
 bool raft_is_self(const struct raft *r, const struct voters_record_voter *v);
 /* How many voters make a majority. */
 size_t raft_majority(const struct raft *r);
-/* Whether a majority of the voters is this node alone. */
-bool raft_is_alone(const struct raft *r);
 /* May this node stand for election? Also if it was taken out by a record that is not agreed yet: it
  * may be the only one that has it. */
 bool raft_may_stand(const struct raft *r);

@@ -17,6 +17,7 @@
 #include "security/login_tokens.h"
 #include "server/descriptors.h"
 #include "server/memory_limit.h"
+#include "server/notify.h"
 #include "server/remote_store.h"
 #include "share/coordinator.h"
 #include "txn/txn.h"
@@ -380,6 +381,7 @@ static void server_on_stopped(void *ctx)
 struct control_begin {
 	int rc;
 	struct err *err;
+	bool is_only_voter;
 };
 
 static void server_start_control(struct server_shard *s, void *arg)
@@ -427,6 +429,7 @@ static void server_start_control(struct server_shard *s, void *arg)
 	if (begin->rc < 0)
 		return;
 	s->shard.control = server->control;
+	begin->is_only_voter = control_is_only_voter(server->control);
 	images_begin(server);
 }
 
@@ -491,7 +494,7 @@ static int server_report_checked(const struct server_options *options, struct er
 static int server_start(struct server *server, const struct server_options *options,
 			struct err *err)
 {
-	struct control_begin begin = {0, err};
+	struct control_begin begin = {.err = err};
 	int rc;
 
 	rc = server_init_shards(server, err);
@@ -522,9 +525,13 @@ static int server_start(struct server *server, const struct server_options *opti
 	if (rc < 0 || stop_is_asked())
 		return rc;
 	shard_run(&server->shards[0], server_start_control, &begin);
-	if (begin.rc == 0)
-		stop_wait_until_ready(server);
-	return begin.rc;
+	if (begin.rc < 0)
+		return begin.rc;
+	/* The other voters may be started only after this node's start has returned. */
+	if (!begin.is_only_voter)
+		notify_send("READY=1\nSTATUS=Joining the cluster");
+	stop_wait_until_ready(server);
+	return 0;
 }
 
 static void server_fini(struct server *server)
@@ -579,6 +586,7 @@ int server_run(const struct server_options *options, struct err *err)
 	if (rc == 0 && !stop_is_asked()) {
 		server_log_started(&server);
 		server_ready_line(&server);
+		notify_send("READY=1\nSTATUS=Serving");
 	}
 	if (rc == 0)
 		stop_wait_until_asked();
