@@ -7,6 +7,7 @@
 #include "config/config_translated.h"
 #include "log/log_dir.h"
 #include "metadata/known_dirs.h"
+#include "metadata/only_voter.h"
 #include "metadata/snapshot.h"
 
 #include <errno.h>
@@ -277,6 +278,16 @@ static int ensure_may_begin_log(const struct storage_ensure_options *o,
 		       used->path, metadata_dir->path);
 }
 
+static bool dir_has_file(const struct log_dir *dir, const char *name)
+{
+	char *path = xasprintf("%s/%s", dir->path, name);
+	struct env_stat st;
+	int rc = dir->env->ops->stat(dir->env, path, &st);
+
+	free(path);
+	return rc == 0;
+}
+
 /* The end of the metadata that the node has known to be committed; 0: none, or unknown. */
 static int64_t dir_committed_offset(const struct log_dir *dir)
 {
@@ -324,9 +335,14 @@ static int ensure_may_resume_log(const struct storage_ensure_options *o, const s
 				 struct snapshot_id snapshot, struct err *err)
 {
 	const struct log_dir *used = ensure_find_partitions(o);
+	bool has_led_alone = dir->meta.exists && dir_has_file(dir, ONLY_VOTER_FILE);
+	int64_t committed_offset = dir_committed_offset(dir);
 
-	if (!used || snapshot.end_offset >= dir_committed_offset(dir) ||
-	    !ensure_is_only_voter(o, dir, snapshot))
+	if (has_led_alone && committed_offset == 0) /* that file is lost too */
+		committed_offset = INT64_MAX;
+	if (!used || snapshot.end_offset >= committed_offset)
+		return 0;
+	if (!has_led_alone && !ensure_is_only_voter(o, dir, snapshot))
 		return 0;
 	return err_set(err, E_INVALID,
 		       "%s has partitions, but the metadata log %s/__cluster_metadata-0 has lost "
@@ -336,16 +352,6 @@ static int ensure_may_resume_log(const struct storage_ensure_options *o, const s
 		       snapshot.end_offset > 0
 			       ? "or run kavka storage recover-quorum to return to its snapshot"
 			       : "or " NEW_CLUSTER_ADVICE);
-}
-
-static bool dir_has_file(const struct log_dir *dir, const char *name)
-{
-	char *path = xasprintf("%s/%s", dir->path, name);
-	struct env_stat st;
-	int rc = dir->env->ops->stat(dir->env, path, &st);
-
-	free(path);
-	return rc == 0;
 }
 
 /* Whether a node had metadata records, and has none. Formatting leaves a bootstrap snapshot on a

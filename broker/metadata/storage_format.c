@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "log/log_dir.h"
 #include "metadata/fstab.h"
+#include "metadata/only_voter.h"
 #include "metadata/scram_arg.h"
 #include "metadata/snapshot.h"
 
@@ -159,6 +160,7 @@ int storage_formatter_dir(struct storage_formatter *f, struct log_dir *dir, stru
 	format_print(f, arena_printf(&f->arena, "Formatting %s %s with metadata.version %s.",
 				     format_kind(f, dir), dir->path,
 				     metadata_version_name(f->metadata_version)));
+	only_voter_set(f->env, dir->path, false);
 	if (is_metadata)
 		rc = format_checkpoint(f, err);
 	if (rc == 0)

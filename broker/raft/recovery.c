@@ -7,6 +7,7 @@
 #include "metadata/delta.h"
 #include "metadata/features.h"
 #include "metadata/image_write.h"
+#include "metadata/only_voter.h"
 #include "metadata/tombstone.h"
 #include "raft/raft_int.h"
 
@@ -467,6 +468,8 @@ int recovery_commit(struct recovery *r, struct err *err)
 		rc = write_old_controllers(r, err);
 	if (rc == 0)
 		rc = write_snapshot(r, err);
+	if (rc == 0)
+		only_voter_set(r->env, r->dir->path, false);
 	if (rc == 0)
 		rc = remove_log(r, &files, err);
 	for (size_t i = 0; i < files.count; i++)

@@ -5,6 +5,7 @@
 #include "base/say.h"
 #include "config/config_translated.h"
 #include "group/group.h"
+#include "metadata/only_voter.h"
 #include "remote/remote.h"
 #include "security/authorizer.h"
 #include "share/coordinator.h"
@@ -339,12 +340,25 @@ static void image_shown(struct shard_call *call)
 		images_show(server);
 }
 
+/* The file protects partitions, so a node that is only a controller has none. */
+static void images_note_voters(struct server *server, bool is_first)
+{
+	bool is_only_voter =
+		config_is_broker(server->config) && control_is_only_voter(server->control);
+
+	if (is_first || is_only_voter != server->is_only_voter)
+		only_voter_set(&server->env, config_metadata_log_dir(server->config),
+			       is_only_voter);
+	server->is_only_voter = is_only_voter;
+}
+
 /* Each shard gets every image, so that an operation's answer never overtakes what it changed. */
 static void images_deliver(struct server *server)
 {
 	bool is_first = !server->has_delivered;
 
 	server->has_delivered = true;
+	images_note_voters(server, is_first);
 	images_index_acls(server);
 	for (unsigned i = 0; i < server->broker.shard_count; i++) {
 		struct image_delivery *delivery = xcalloc(1, sizeof(*delivery));

@@ -76,6 +76,7 @@ struct server {
 	bool is_unfenced, is_open;  /* as the control plane says; connections are accepted */
 	enum { SASL_LOAD_DUE, SASL_LOAD_RUNNING, SASL_LOAD_DONE } sasl_load; /* listener_sasl.c */
 	unsigned applying;          /* shards that have not applied `latest` yet */
+	bool is_only_voter;         /* as ONLY_VOTER_FILE says, once an image is delivered */
 	bool has_delivered;         /* an image to be applied */
 	unsigned showing;           /* shards that do not have `shown` yet */
 	const struct image *shown;  /* no reference: to be compared with `latest` */

@@ -517,3 +517,87 @@ replace_controller()
 	replace_controller --no-initial-controllers
 	starts_intact 1
 }
+
+@test "missing metadata: the only voter of a dynamic quorum refuses whichever files are left" {
+	cluster_start dynamic 1
+	node_end KILL 1
+	cp -r "$METADATA" backup
+	find "$METADATA" -type f ! -name '*.checkpoint' -delete
+	refuses_with "has lost its segments (restore it"
+	rm "$METADATA"/*
+	refuses_with "has lost its segments (restore it"
+	rmdir "$METADATA"
+	refuses_with "is missing (restore it"
+	mv backup "$METADATA"
+	starts_intact 1
+}
+
+@test "missing metadata: a quorum that has grown refills its first voter" {
+	cluster_start dynamic 3
+	wait_for 60 test ! -e data1/.kavka-only-voter
+	node_end TERM 1
+	rm "$METADATA"/*
+	starts_intact 1
+}
+
+@test "missing metadata: the only voter is recovered from a broker's copy" {
+	cluster_start static 1
+	node_write 2 broker "PLAINTEXT://127.0.0.1:${PORTS[1]}" "$(grep quorum.voters 1.properties)"
+	node_format 2
+	node_start 2
+	k wait --brokers 2 --timeout 120s
+	node_end TERM 2
+	node_end TERM 1
+	rm -r "$METADATA"
+	refuses_with "recover-quorum with another node's --candidate"
+	"$KAVKA_BIN" storage export-metadata -c 2.properties --file 2.metadata
+	recover --candidate 2.metadata --yes
+	starts_intact 1 2
+}
+
+# follow_advice COUNT: the steps that are the same for any number of voters.
+follow_advice()
+{
+	local snapshot=$METADATA/00000000000000000001-0000000001.checkpoint
+
+	cluster_start static "$1"
+	node_end TERM 1
+	echo damage >"$snapshot"
+	refuses_with "remove this snapshot and start the node"
+	rm "$snapshot"
+	echo "log.dirs=$PWD/added,$PWD/data1" >>1.properties
+	refuses_with "set metadata.log.dir=$PWD/data1"
+	echo "metadata.log.dir=$PWD/data1" >>1.properties
+	starts_intact 1
+
+	node_end TERM 1
+	rm -r added
+	refuses_with "--ignore-formatted"
+	node_format 1 --ignore-formatted
+	starts_intact 1
+}
+
+@test "advice: a corrupt snapshot, reordered directories and a lost disk on a single node" {
+	follow_advice 1
+}
+
+@test "advice: a corrupt snapshot, reordered directories, a lost disk and corrupt records on one of three" {
+	local segment=$METADATA/00000000000000000000.log
+
+	follow_advice 3
+	node_end TERM 1
+	printf damage | dd of="$segment" bs=1 seek=70 conv=notrunc
+	refuses_with "replace this one with kavka storage format"
+	replace_controller
+	starts_intact 1
+}
+
+@test "advice: a broker that has refused a restored controller follows it without its own metadata" {
+	lose_metadata
+	node_start 1
+	run -1 timeout 60 "$KAVKA_BIN" broker 2.properties
+	out_has "to discard it, move"
+	mv data2/__cluster_metadata-0 discarded
+	node_start 2
+	wait_for 120 compgen -G 'data2/late-0.*-stray'
+}

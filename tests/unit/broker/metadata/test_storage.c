@@ -457,6 +457,20 @@ static void test_only_voter_has_lost_its_segments(void **state UNUSED)
 	start("a", NULL);
 }
 
+static void test_only_voter_is_remembered_until_it_is_formatted(void **state UNUSED)
+{
+	start("a", NULL);
+	shell("touch a/.kavka-only-voter");
+	start("a", NULL);
+	shell("mkdir a/orders-0");
+	start("a", "has lost its segments");
+	shell("rm a/__cluster_metadata-0/*");
+	start("a", "has lost its segments");
+	shell("rm a/meta.properties");
+	assert_int_equal(format("a", (struct storage_format_options){.standalone = true}, NULL), 0);
+	start("a", NULL);
+}
+
 static void test_only_disk_is_not_mounted(void **state)
 {
 	char fstab[128];
@@ -765,6 +779,7 @@ int main(void)
 		TEST(test_metadata_log_is_not_in_its_directory),
 		TEST(test_first_voter_starts_with_an_empty_log),
 		TEST(test_only_voter_has_lost_its_segments),
+		TEST(test_only_voter_is_remembered_until_it_is_formatted),
 		TEST(test_only_disk_is_not_mounted),
 		TEST(test_entries_that_expect_no_disk),
 		TEST(test_directories_of_others_are_refused),
