@@ -113,6 +113,16 @@ static bool producing_raises_errors(const struct producing *p)
 	return p->args->sync && p->args->policy->sync_raises_errors;
 }
 
+static void producing_note(void *ctx, const char *text)
+{
+	struct producing *p = ctx;
+
+	progress_hide(&p->delivery.progress);
+	prompt_hide(p->prompt);
+	output_note(p->run, "%s", text);
+	prompt_show(p->prompt);
+}
+
 int producing_run(struct producing *p)
 {
 	struct err err = {0};
@@ -129,6 +139,8 @@ int producing_run(struct producing *p)
 	p->delivery.silent = producing_raises_errors(p);
 	p->delivery.json = p->format == OUTPUT_JSON;
 	p->delivery.verbose = p->args->verbose || p->delivery.json;
+	if (!p->run->is_apache)
+		serde_on_register(p->maker.serde, producing_note, p);
 	typing_start(p);
 	p->prompts &= producing_reads_input(p->args);
 	rc = producing_start(p, &err);

@@ -38,6 +38,8 @@ struct schemas {
 	struct http_session *http;
 	struct map answers;
 	bool is_in_context; /* the URL names one */
+	void (*added)(void *ctx, const struct schema *schema); /* may be NULL */
+	void *added_ctx;
 };
 
 static const char *const kind_words[] = {
@@ -142,6 +144,13 @@ void schemas_free(struct schemas *r)
 	map_fini(&r->answers);
 	http_session_free(r->http);
 	free(r);
+}
+
+void schemas_on_register(struct schemas *r, void (*added)(void *ctx, const struct schema *schema),
+			 void *ctx)
+{
+	r->added = added;
+	r->added_ctx = ctx;
 }
 
 struct http_session *schemas_http(struct schemas *r)
@@ -439,6 +448,7 @@ static int schemas_by_text(struct schemas *r, const char *subject, enum schema_k
 {
 	struct answer *a;
 	json_t *body, *json;
+	bool is_new;
 	char *key;
 	int rc;
 
@@ -459,7 +469,8 @@ static int schemas_by_text(struct schemas *r, const char *subject, enum schema_k
 		json_decref(json);
 		rc = E_NOT_FOUND;
 	}
-	if (rc == E_NOT_FOUND && may_register) {
+	is_new = rc == E_NOT_FOUND && may_register;
+	if (is_new) {
 		if (err)
 			*err = (struct err){0};
 		rc = register_post(r, subject, "/versions", body, &json, err);
@@ -484,6 +495,8 @@ static int schemas_by_text(struct schemas *r, const char *subject, enum schema_k
 		a->schema.references = json_deep_copy(references);
 		json_array_append_new(a->json, (json_t *)a->schema.references);
 	}
+	if (is_new && r->added)
+		r->added(r->added_ctx, &a->schema);
 	return answer_give(a, out, err);
 }
 

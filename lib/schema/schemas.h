@@ -45,6 +45,10 @@ void schemas_free(struct schemas *r); /* NULL is fine */
 /* Failed lookups are remembered until this is called. */
 void schemas_forget_failures(struct schemas *r);
 
+/* Calls `added` whenever schemas_register() has added a version to a subject. */
+void schemas_on_register(struct schemas *r, void (*added)(void *ctx, const struct schema *schema),
+			 void *ctx);
+
 /* For requests that concern no schema. */
 struct http_session *schemas_http(struct schemas *r);
 

@@ -85,6 +85,8 @@ struct serde {
 	enum outage_policy outage_policy;
 	bool is_plain, is_readable, raw_on_error, validates, is_confluent;
 	struct schemas *schemas; /* NULL: no format needs them, or auto has no registry */
+	void (*note)(void *ctx, const char *text);
+	void *note_ctx;
 };
 
 /* ---- Initialization ----------------------------------------------------------------------- */
@@ -463,6 +465,25 @@ void serde_free(struct serde *s)
 	schemas_free(s->schemas);
 	arena_fini(&s->arena);
 	free(s);
+}
+
+static void serde_registered(void *ctx, const struct schema *schema)
+{
+	struct serde *s = ctx;
+	int version = schemas_version_of(s->schemas, schema);
+	const char *suffix = version > 0 ? arena_printf(&s->arena, " version %d", version) : "";
+
+	s->note(s->note_ctx, arena_printf(&s->arena, "registered %s%s (schema id %d)",
+					  schema->subject, suffix, schema->id));
+}
+
+void serde_on_register(struct serde *s, void (*note)(void *ctx, const char *text), void *ctx)
+{
+	if (!s || !s->schemas)
+		return;
+	s->note = note;
+	s->note_ctx = ctx;
+	schemas_on_register(s->schemas, serde_registered, s);
 }
 
 bool serde_has(const struct serde *s, enum serde_part part)

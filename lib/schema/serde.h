@@ -136,6 +136,10 @@ MUST_USE int serde_new(struct serde **out, const struct registry_args *args,
 		       const struct registry_env *env, const struct props *props, struct err *err);
 void serde_free(struct serde *s); /* NULL is fine */
 
+/* `note` is called with a text such as "registered t-value version 2 (schema id 7)" whenever
+ * encoding has added a schema to a subject. NULL is fine for `s`. */
+void serde_on_register(struct serde *s, void (*note)(void *ctx, const char *text), void *ctx);
+
 /* Has this part a format? False for NULL. */
 bool serde_has(const struct serde *s, enum serde_part part);
 /* Has this part a format, and a schema id in its frame or in a record header? False for NULL. */
