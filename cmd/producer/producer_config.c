@@ -2,6 +2,7 @@
 #include "cmd/cli/confluent.h"
 #include "cmd/cli/connection/connect_servers.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/records/key_delimiter.h"
 #include "cmd/cli/records/notice.h"
 #include "cmd/producer/apache.h"
 #include "cmd/producer/producer_int.h"
@@ -156,26 +157,6 @@ int producer_check(struct run *run, struct producer_args *args, struct err *err)
 	return check_line_reader(run, args->line_reader, err);
 }
 
-/* "a\\tb" -> a, TAB, b: in the arena. */
-static const char *unescaped(struct arena *a, const char *text)
-{
-	char *out = arena_strdup(a, text), *to = out;
-
-	for (; *text; text++) {
-		if (text[0] == '\\' && text[1] == 't')
-			*to++ = '\t';
-		else if (text[0] == '\\' && text[1] == '\\')
-			*to++ = '\\';
-		else {
-			*to++ = *text;
-			continue;
-		}
-		text++;
-	}
-	*to = '\0';
-	return out;
-}
-
 int producer_reader_props(struct run *run, const struct producer_args *args, struct props *props,
 			  struct err *err)
 {
@@ -193,7 +174,8 @@ int producer_reader_props(struct run *run, const struct producer_args *args, str
 	}
 	if (args->key_delimiter) {
 		props_set(props, "parse.key", "true");
-		props_set(props, "key.separator", unescaped(&run->arena, args->key_delimiter));
+		props_set(props, "key.separator",
+			  key_delimiter_unescape(&run->arena, args->key_delimiter));
 	}
 	if (args->null_marker)
 		props_set(props, "null.marker", args->null_marker);
