@@ -2,6 +2,7 @@
 #include "cmd/cli/records/console_props.h"
 #include "cmd/cli/records/notice.h"
 #include "cmd/consumer/consumer_int.h"
+#include "cmd/consumer/legible.h"
 #include "cmd/consumer/report.h"
 #include "cmd/consumer/scan.h"
 
@@ -205,6 +206,7 @@ static int consumer_init_decoding(struct consuming *k, struct err *err)
 	f->print_topic = args->topic_count != 1;
 	if (args->is_share ? !args->is_released : k->plan.commits)
 		serde_set_outage_policy(f->serde, OUTAGE_FAILS_FILTERS);
+	legible_init(k->run, &k->decoding, &options);
 	return 0;
 }
 

@@ -4,6 +4,7 @@
 #include "cmd/cli/records/console_props.h"
 
 #include "format/template.h"
+#include "schema/config.h"
 
 #include <string.h>
 
@@ -97,7 +98,8 @@ int decoding_init(struct decoding *d, const struct decoding_options *options, st
 		return rc;
 	console_props_check_formatter(&d->props, f, &d->registry,
 				      selection && (selection->jq || selection->key));
-	rc = serde_new(&f->serde, &d->registry, &env, &d->props, err);
+	rc = serde_new(&d->serde, &d->registry, &env, &d->props, err);
+	f->serde = d->serde;
 	if (rc < 0 || !selection)
 		return rc;
 	d->selection = (struct selector_options){
@@ -109,7 +111,7 @@ int decoding_init(struct decoding *d, const struct decoding_options *options, st
 		.has_header_count = selection->has_headers.count,
 		.grep_headers = selection->grep_headers.items,
 		.grep_header_count = selection->grep_headers.count,
-		.greps_decoded = d->registry.is_readable,
+		.greps_decoded = d->registry.is_readable || options->greps_decoded,
 		.jq = {.expression = selection->jq,
 		       .serde = f->serde,
 		       .key_as = f->key_as,
@@ -118,6 +120,29 @@ int decoding_init(struct decoding *d, const struct decoding_options *options, st
 		       .is_interrupted = env.is_interrupted},
 	};
 	return selector_new(&d->selector, &d->selection, err);
+}
+
+void decoding_extend_display(struct decoding *d, const struct decoding_options *options)
+{
+	struct registry_env env = registry_env_of(options->cluster);
+	struct formatter *f = &d->formatter;
+	bool adds_key = !serde_has(d->serde, SERDE_KEY) && f->key_as == AS_BYTES;
+	bool adds_value = !serde_has(d->serde, SERDE_VALUE) && f->value_as == AS_BYTES;
+	struct err ignored = {0};
+
+	if ((!adds_key && !adds_value) || d->registry.ignores_registry ||
+	    !config_names_registry(&d->registry, &env, &d->props, &f->scratch))
+		return;
+	if (options->is_interrupted)
+		env.is_interrupted = options->is_interrupted;
+	d->display_registry = d->registry;
+	if (adds_key)
+		d->display_registry.key_format = SERDE_AUTO;
+	if (adds_value)
+		d->display_registry.value_format = SERDE_AUTO;
+	/* Decoding was not requested, so unusable registry settings are no error. */
+	if (serde_new(&d->display_serde, &d->display_registry, &env, &d->props, &ignored) == 0)
+		f->serde = d->display_serde;
 }
 
 int decoding_restart(struct decoding *d, struct err *err)
@@ -130,7 +155,8 @@ void decoding_fini(struct decoding *d)
 {
 	selector_free(d->selector);
 	template_free(d->formatter.template);
-	serde_free(d->formatter.serde);
+	serde_free(d->serde);
+	serde_free(d->display_serde);
 	formatter_fini(&d->formatter);
 	props_fini(&d->props);
 }

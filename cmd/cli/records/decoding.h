@@ -29,6 +29,7 @@ struct decoding_options {
 	const struct formatter_args *formatter;
 	const char *output;           /* one of FORMATTER_OUTPUT_WORDS; NULL: text */
 	bool prints_key;              /* the default of print.key */
+	bool greps_decoded;           /* as with --readable */
 	bool is_stored;               /* the results go to a topic; see struct jq_options */
 	bool (*is_interrupted)(void); /* NULL: signals_came() */
 
@@ -45,6 +46,8 @@ struct decoding {
 	struct props props;
 	struct registry_args registry;
 	struct selector_options selection;
+	struct serde *serde, *display_serde;
+	struct registry_args display_registry;
 };
 
 /* `d` must be zeroed, and borrows what the options point to. Warns about formatter properties
@@ -54,6 +57,10 @@ MUST_USE int decoding_init(struct decoding *d, const struct decoding_options *op
 			   struct err *err);
 /* Also after a failed decoding_init(), or without one. */
 void decoding_fini(struct decoding *d);
+
+/* After decoding_init(): if a registry is configured, the formatter also decodes the keys and
+ * values that have a schema id but no format. The selector still sees their bytes. */
+void decoding_extend_display(struct decoding *d, const struct decoding_options *options);
 
 /* Replaces the selector, which cannot run again once it was interrupted. */
 MUST_USE int decoding_restart(struct decoding *d, struct err *err);
