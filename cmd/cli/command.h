@@ -51,6 +51,9 @@ enum complete {
 	COMPLETE_CLIENT_CONFIG,
 	COMPLETE_REQUEST, /* of the protocol: "Metadata" */
 	COMPLETE_WORDS,   /* of the row's `words` */
+	COMPLETE_USER,    /* asks the cluster */
+	COMPLETE_PRINCIPAL,
+	COMPLETE_SUBJECT, /* asks the registry */
 };
 
 /* Receives one candidate for completion and its description, which may be NULL. */
@@ -237,6 +240,8 @@ extern const struct command *const *commands;
 
 /* Finds the command that argv names, parses, runs. Returns the process's exit code. */
 int frame_main(const struct command *const *table, int argc, char **argv);
+/* How many words after argv[0] are options and their values. A missing last value counts too. */
+int frame_leading_count(int argc, char *const *argv);
 
 /* By name ("topics"), or by Apache's name with or without ".sh", which may be a subcommand's; NULL
  * if there is none. */

@@ -171,8 +171,19 @@ static int frame_help(struct run *run)
 	return EXIT_FAILED;
 }
 
-static int frame_refuse(const struct run *run, const struct err *err)
+static int frame_run(struct run *run, int argc, char **argv);
+
+static int frame_refuse(struct run *run, const struct err *err)
 {
+	struct hint hint = hint_find_for_run(&run->arena, run);
+
+	/* The synonym is known to parse, so this does not recur. */
+	if (hint.exact_argv) {
+		*run = (struct run){.command = command_find(hint.exact_argv[0]),
+				    .arena = run->arena};
+		run->name = arena_printf(&run->arena, "kavka %s", run->command->name);
+		return frame_run(run, hint.exact_argc - 1, hint.exact_argv + 1);
+	}
 	if (run->is_apache && run->command->refuse)
 		return run->command->refuse(run, err);
 	return help_usage(run, err);
@@ -218,8 +229,6 @@ static void frame_read_java_properties(const struct run *run)
 	if (is_server)
 		java_properties_warn();
 }
-
-static int frame_run(struct run *run, int argc, char **argv);
 
 /* argv[at] names the subcommand. */
 static int frame_run_sub(struct run *run, const struct command *sub, int at, int argc, char **argv)
@@ -334,15 +343,10 @@ static void frame_handle_as_init(void)
 	signal(SIGINT, frame_signalled);
 }
 
-/* Shared options may precede the command: `kavka -q --profile lab topics` is
- * `kavka topics -q --profile lab`. They stay in front of a `--`. */
-static void frame_options_last(int argc, char **argv)
+int frame_leading_count(int argc, char *const *argv)
 {
 	int count = 0;
 
-	for (int i = argc - 1; i > 1; i--)
-		if (strcmp(argv[i], "--") == 0)
-			argc = i;
 	while (count + 1 < argc && argv[count + 1][0] == '-') {
 		const char *option = argv[++count];
 
@@ -350,6 +354,19 @@ static void frame_options_last(int argc, char **argv)
 		    !word_in("-q --quiet -y --yes --json", option, strlen(option)))
 			count++; /* its value */
 	}
+	return count;
+}
+
+/* Shared options may precede the command: `kavka -q --profile lab topics` is
+ * `kavka topics -q --profile lab`. They stay in front of a `--`. */
+static void frame_options_last(int argc, char **argv)
+{
+	int count;
+
+	for (int i = argc - 1; i > 1; i--)
+		if (strcmp(argv[i], "--") == 0)
+			argc = i;
+	count = frame_leading_count(argc, argv);
 	for (count = count + 1 < argc ? count : 0; count > 0; count--) {
 		char *first = argv[1];
 
@@ -400,6 +417,12 @@ static int frame_dispatch(struct arena *a, const char *name, int argc, char **ar
 	command = command_find_alias(name);
 	if (command)
 		return frame_start(command, true, command->alias, argc - 2, argv + 2);
+
+	struct hint hint = hint_find(a, argc - 1, argv + 1);
+
+	if (hint.exact_argv)
+		return frame_start(command_find(hint.exact_argv[0]), false, NULL,
+				   hint.exact_argc - 1, hint.exact_argv + 1);
 	return frame_unknown(a, name, argc - 1, typed + 1);
 }
 

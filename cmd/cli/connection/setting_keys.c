@@ -14,10 +14,22 @@ bool setting_is_of_service(const char *key)
 	       strncmp(key, "config.providers.", 17) == 0;
 }
 
+bool setting_names_secret(const char *text)
+{
+	static const char *const names[] = {
+		"password",     "passwd",       "passphrase",  "--pass",      "secret",
+		"token",        "--hmac",       "jaas",        "user.info",   "registry-user",
+		"connect-user", "keystore.key", "private.key", "private key", "key.pem"};
+	size_t len = strlen(text);
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (strcasestr(text, names[i]))
+			return true;
+	return len >= strlen("pass") && strcasecmp(text + len - strlen("pass"), "pass") == 0;
+}
+
 static bool key_is_secret(const char *key)
 {
-	static const char *const words[] = {"password",  "passphrase",   "secret",  "token", "jaas",
-					    "user.info", "keystore.key", "key.pem", "header"};
 	int index = client_config_find(librdkafka_kafka_key(key));
 
 	if (index >= 0)
@@ -25,10 +37,7 @@ static bool key_is_secret(const char *key)
 	/* Any other key may be the remainder of a JAAS config that lost its backslash. */
 	if (!setting_is_of_service(key))
 		return strcmp(key, PROTECT_KEY) != 0 && strcmp(key, PROTECT_ID_KEY) != 0;
-	for (size_t i = 0; i < ARRAY_LEN(words); i++)
-		if (strcasestr(key, words[i]))
-			return true;
-	return false;
+	return setting_names_secret(key) || strcasestr(key, "header");
 }
 
 const char *setting_redact(const char *key, const char *value, struct arena *a)

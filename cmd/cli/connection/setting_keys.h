@@ -9,6 +9,9 @@
 /* Whether the key is for a schema registry, a Connect cluster or a config provider. */
 bool setting_is_of_service(const char *key);
 
+/* Whether a key, an option or any other text contains a name for a secret, such as "password". */
+bool setting_names_secret(const char *text);
+
 /* The value without its secrets, for printing. That of an unknown key counts as a secret. */
 const char *setting_redact(const char *key, const char *value, struct arena *a);
 

@@ -117,21 +117,48 @@ static void complete_from_cluster(struct completion *c, enum complete what)
 		.profile = complete_given(c->run, "profile", 0),
 	};
 
-	complete_cluster(what, &args, complete_offer_name, c);
+	if (what == COMPLETE_SUBJECT)
+		complete_subjects(&args, complete_given(c->run, "registry", 0), complete_offer_name,
+				  c);
+	else
+		complete_cluster(what, &args, complete_offer_name, c);
 }
 
-/* A key that may come now: "KEY=" where a value follows. */
-static void complete_key(struct completion *c, const char *key, const char *text)
+/* The values of a config, separated by '|'; "" if they cannot be listed. */
+static const char *config_choices(const struct config_def *def)
 {
-	bool is_deleted = strcmp(c->option, "delete-config") == 0;
+	switch (def->valid.kind) {
+	case CONFIG_VALID_ONE_OF:
+	case CONFIG_VALID_ONE_OF_ANY_CASE:
+	case CONFIG_VALID_ENUM: return def->valid.choices;
+	default: return def->type == CONFIG_TYPE_BOOLEAN ? "true|false" : "";
+	}
+}
 
-	complete_offer(c, is_deleted ? key : arena_printf(&c->run->arena, "%s=", key), text);
+/* "KEY=" where a value follows, and once that is typed, "KEY=VALUE". */
+static void complete_config(struct completion *c, const struct config_def *def)
+{
+	struct arena *a = &c->run->arena;
+
+	if (strcmp(c->option, "delete-config") == 0) {
+		complete_offer(c, def->name, def->doc);
+		return;
+	}
+	if (!strchr(c->prefix, '=')) {
+		complete_offer(c, arena_printf(a, "%s=", def->name), def->doc);
+		return;
+	}
+	for (char *rest = arena_strdup(a, config_choices(def)); rest && *rest;)
+		complete_offer(c, arena_printf(a, "%s=%s", def->name, strsep(&rest, "|")), NULL);
 }
 
 static enum config_resource complete_resource(const struct completion *c)
 {
 	const char *type = complete_given(c->run, "entity-type", 0);
 
+	for (unsigned i = 0; i < c->run->word_count; i++)
+		if (strcmp(c->run->words[i], "--broker-defaults") == 0)
+			return CONFIG_RESOURCE_BROKER;
 	if (complete_given(c->run, "broker", 0) || (type && strcmp(type, "brokers") == 0))
 		return CONFIG_RESOURCE_BROKER;
 	if (complete_given(c->run, "group", 0) || (type && strcmp(type, "groups") == 0))
@@ -161,14 +188,14 @@ static void complete_configs(struct completion *c)
 	defs = config_defs(complete_resource(c), &count);
 	for (size_t i = 0; i < count; i++)
 		if (!(defs[i].flags & CONFIG_INTERNAL))
-			complete_key(c, defs[i].name, defs[i].doc);
+			complete_config(c, &defs[i]);
 }
 
 static void complete_client_configs(struct completion *c)
 {
 	for (int i = 0; i < CC_COUNT; i++)
 		if (!(client_config_rows[i].flags & CONFIG_INERT))
-			complete_key(c, client_config_rows[i].name, client_config_rows[i].doc);
+			complete_config(c, &client_config_rows[i]);
 }
 
 /* Requests of the protocol; in a list with commas the one that is typed. */
@@ -185,6 +212,9 @@ static void complete_value(struct completion *c, enum complete what, const char 
 	case COMPLETE_FILE: print_text(":files\n"); break;
 	case COMPLETE_WORDS: complete_words(c, words); break;
 	case COMPLETE_TOPIC:
+	case COMPLETE_USER:
+	case COMPLETE_PRINCIPAL:
+	case COMPLETE_SUBJECT:
 	case COMPLETE_GROUP: complete_from_cluster(c, what); break;
 	case COMPLETE_PROFILE: complete_profiles(complete_offer_name, c); break;
 	case COMPLETE_CONFIG: complete_configs(c); break;
@@ -280,6 +310,11 @@ static void complete_verb_or_object(struct completion *c, const struct command *
 	complete_parse(c, command, &before);
 	name = before.verb && !before.is_verb_implied ? before.verb->object : command->object;
 	object = name ? opt_find(command->opts, name, strlen(name)) : NULL;
+	/* configs alter ENTITY NAME=VALUE */
+	if (before.verb_word && before.verb->words && strstr(before.verb->words, "name=value") &&
+	    opt_has(command, "add-config") &&
+	    opt_given_count(&before, "topic broker broker-defaults group entity-type") > 0)
+		complete_configs(c);
 	if (object && object->complete == COMPLETE_CONFIG)
 		c->option = object->name;
 	if (!object)
@@ -294,6 +329,19 @@ static void complete_verb_or_object(struct completion *c, const struct command *
 	arena_fini(&before.arena);
 }
 
+/* "subject file", "subject ..." or "subject [version]". */
+static void complete_subject_operand(struct completion *c, const struct command *command)
+{
+	struct run before;
+
+	complete_parse(c, command, &before);
+	if (before.word_count == 0 || strstr(command->words, "..."))
+		complete_value(c, COMPLETE_SUBJECT, NULL);
+	else if (strstr(command->words, "file"))
+		complete_value(c, COMPLETE_FILE, NULL);
+	arena_fini(&before.arena);
+}
+
 /* A word that belongs to no option. */
 static void complete_word(struct completion *c, const struct command *command)
 {
@@ -303,12 +351,12 @@ static void complete_word(struct completion *c, const struct command *command)
 	if (command_has_subs(command)) {
 		complete_table(c, command->verbs);
 	} else if (command == &cmd_help) {
-		named = run->word_count > 3 ? command_find(run->words[2]) : NULL;
+		named = run->word_count > c->first + 1 ? command_find(run->words[c->first]) : NULL;
 		if (!named || command_has_subs(named))
 			complete_table(c, named ? named->verbs : commands);
 		else if (command_runs_verbs(named))
 			complete_verbs(c, named);
-	} else if (command->complete_words == COMPLETE_PROFILE && run->word_count > 4 &&
+	} else if (command->complete_words == COMPLETE_PROFILE && run->word_count > c->first + 1 &&
 		   command->words && strstr(command->words, "key=value")) {
 		complete_client_configs(c);
 		complete_offer(c, "protect=confirm", "Ask before data is deleted or offsets move.");
@@ -321,6 +369,8 @@ static void complete_word(struct completion *c, const struct command *command)
 
 		command->offer_names(&before, args, complete_offer_name, c);
 		arena_fini(&before.arena);
+	} else if (command->complete_words == COMPLETE_SUBJECT) {
+		complete_subject_operand(c, command);
 	} else if (command->complete_words != COMPLETE_NONE) {
 		complete_value(c, command->complete_words, NULL);
 	} else if ((command->verbs || command->object) && !c->is_apache) {
@@ -364,6 +414,15 @@ static void complete_line(struct completion *c, const struct command *command)
 	complete_word(c, command);
 }
 
+/* The value of an option that precedes the command. */
+static void complete_leading_value(struct completion *c, const char *option)
+{
+	if (strcmp(option, "--profile") == 0)
+		complete_value(c, COMPLETE_PROFILE, NULL);
+	else if (strcmp(option, "--command-config") == 0)
+		complete_value(c, COMPLETE_FILE, NULL);
+}
+
 static int complete_run(struct run *run, void *args)
 {
 	struct completion c = {.run = run, .glued = "", .prefix = "", .option = ""};
@@ -378,15 +437,22 @@ static int complete_run(struct run *run, void *args)
 	command = command_find_alias(slash ? slash + 1 : run->words[0]);
 	c.is_apache = true;
 	if (!command) {
-		if (run->word_count <= 2) {
+		unsigned last = run->word_count - 1;
+		unsigned at = 1 + (unsigned)frame_leading_count((int)last, (char **)run->words);
+
+		if (at > last && last > 0) {
+			complete_leading_value(&c, run->words[last - 1]);
+			return EXIT_OK;
+		}
+		if (at >= last) {
 			complete_table(&c, commands);
 			return EXIT_OK;
 		}
-		command = command_find(run->words[1]);
+		command = command_find(run->words[at]);
 		c.is_apache = !command;
 		if (!command)
-			command = command_find_alias(run->words[1]);
-		c.first = 2;
+			command = command_find_alias(run->words[at]);
+		c.first = at + 1;
 	}
 	if (command && command_has_subs(command) && c.first + 1 < run->word_count) {
 		const struct command *sub = verb_find(command, run->words[c.first]);

@@ -2,16 +2,21 @@
  * trips. So the limit is on silence: a watchdog interrupts the client when no bytes move. */
 #include "cmd/cli/help/complete_cluster.h"
 #include "cmd/cli/connection/profile.h"
+#include "cmd/cli/records/registry_opts.h"
 
 #include "base/clock.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_group.h"
+#include "schema/config.h"
+#include "schema/schemas.h"
 
 #include <string.h>
 
 /* Two round trips of 600 ms, as for a TLS 1.2 handshake, and a margin. */
 #define SILENCE_MS_MAX 2000
 #define TOTAL_MS_MAX 15000
+/* Four such round trips, for a whole HTTPS request. */
+#define REGISTRY_MS_MAX 3000
 /* Also the wait if every server refuses the connection. */
 #define WATCHDOG_INTERVAL_MS 500
 
@@ -87,6 +92,25 @@ static void lookup_groups(struct lookup *lookup)
 		call_fini(&calls[i]);
 }
 
+static void lookup_users(struct lookup *lookup, const char *prefix)
+{
+	struct describe_user_scram_credentials_request *request =
+		WIRE_NEW(&lookup->arena, describe_user_scram_credentials_request);
+	struct describe_user_scram_credentials_response *response;
+	struct err err = {0};
+
+	request->users_count = -1; /* all */
+	if (client_call(lookup->client, TO_ANY, API_DESCRIBE_USER_SCRAM_CREDENTIALS, request,
+			&lookup->arena, (void **)&response, NULL, &err) < 0)
+		return;
+	for (int32_t i = 0; i < response->results_count; i++) {
+		const char *name = arena_printf(&lookup->arena, "%s%.*s", prefix,
+						STR(response->results[i].user));
+
+		lookup_offer(lookup, str_of(name), NULL);
+	}
+}
+
 void complete_cluster(enum complete what, const struct cluster_args *args, complete_offer_fn *offer,
 		      void *ctx)
 {
@@ -102,11 +126,41 @@ void complete_cluster(enum complete what, const struct cluster_args *args, compl
 	client_timer_start(lookup.client, &lookup.watchdog, WATCHDOG_INTERVAL_MS);
 	if (what == COMPLETE_TOPIC)
 		lookup_topics(&lookup);
-	else
+	else if (what == COMPLETE_GROUP)
 		lookup_groups(&lookup);
+	else
+		lookup_users(&lookup, what == COMPLETE_PRINCIPAL ? "User:" : "");
 	client_timer_stop(lookup.client, &lookup.watchdog);
 	arena_fini(&lookup.arena);
 	connect_close(&connection);
+}
+
+void complete_subjects(const struct cluster_args *args, const char *url, complete_offer_fn *offer,
+		       void *ctx)
+{
+	const struct registry_args registry = {.url = url, .timeout_ms = REGISTRY_MS_MAX};
+	const struct registry_env env = registry_env_of(args);
+	struct schemas *schemas = NULL;
+	struct http_config config;
+	struct err err = {0};
+	struct arena arena;
+	json_t *subjects;
+
+	arena_init(&arena);
+	if (config_read(&config, &registry, &env, NULL, &arena, &err) == 0 &&
+	    schemas_new(&schemas, &config, &err) == 0 &&
+	    http_session_call(schemas_http(schemas), "GET", "/subjects", NULL, &subjects, &err) ==
+		    0) {
+		for (size_t i = 0; i < json_array_size(subjects); i++) {
+			const char *name = json_string_value(json_array_get(subjects, i));
+
+			if (name)
+				offer(ctx, name, NULL);
+		}
+		json_decref(subjects);
+	}
+	schemas_free(schemas);
+	arena_fini(&arena);
 }
 
 void complete_profiles(complete_offer_fn *offer, void *ctx)

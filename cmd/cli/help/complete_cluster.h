@@ -7,9 +7,13 @@
 /* Borrows a candidate and its description, which may be NULL. */
 typedef void complete_offer_fn(void *ctx, const char *word, const char *text);
 
-/* Offers the names for COMPLETE_TOPIC or COMPLETE_GROUP. */
+/* Offers the names for COMPLETE_TOPIC, _GROUP, _USER or _PRINCIPAL. */
 void complete_cluster(enum complete what, const struct cluster_args *args, complete_offer_fn *offer,
 		      void *ctx);
+
+/* `url` is that of --registry, or NULL. */
+void complete_subjects(const struct cluster_args *args, const char *url, complete_offer_fn *offer,
+		       void *ctx);
 
 void complete_profiles(complete_offer_fn *offer, void *ctx);
 

@@ -1,7 +1,7 @@
 #include "cmd/cli/help/hint.h"
 
-#include "cmd/cli/connection/setting_keys.h"
 #include "cmd/cli/help/opt_sections.h"
+#include "cmd/cli/secret.h"
 #include "cmd/cli/verb.h"
 
 #include "base/buf.h"
@@ -20,23 +20,33 @@
 #define CONNECTION_OPTIONS \
 	"-b|--bootstrap-server|--profile|--command-config|--command-property|--bootstrap-" \
 	"controller|--broker-list|--zookeeper"
-#define SECRET_OPTIONS "-*pass|-*password|-*hmac|-*registry-user|-*connect-user"
-#define SECRET_WORDS \
-	"*[Pp]ass*=*|*[Ss]ecret*=*|*jaas*=*|*user.info=*|*token*=*|*store.key=*|*.pem=*|*://*@*"
 
 /* Verbs that a typo must not lead to, and those whose first example changes the cluster. */
 #define DELETING_VERBS "delete*|remove*|purge|unset|expire|unregister*|down"
 #define WRITING_VERBS "create|add|alter|renew|expire"
+
+/* The reads among the commands whose verbs have no `is_read_only`. */
+static const char *const reading_starts[] = {
+	"cluster health|describe|list-endpoints",
+	"quorum|features describe",
+	"registry|profile|connectors|transactions list|show|versions|current|status",
+	"offsets",
+};
 
 /* hints.def explains the fields. */
 static const struct hint_rule {
 	const char *start, *new_start;
 	const char *option, *new_option;
 	const char *unless, *note;
-	bool is_list;
+	bool is_list, is_exact;
 } rules[] = {
 #include "cmd/cli/help/hints.def"
 };
+
+/* Applied to a finished suggestion, because by itself it corrects nothing. */
+static const struct hint_rule password_rule = {"users create|alter", .option = "-p|--password *",
+					       .new_option = "",
+					       .note = "this prompts for the password"};
 
 struct words {
 	const char **items;
@@ -54,6 +64,7 @@ struct line {
 	const char *note;
 	bool is_rewritten; /* by a rule */
 	bool is_corrected; /* of a typo */
+	bool is_inexact;   /* its meaning may have changed */
 };
 
 /* ---- Words and patterns ------------------------------------------------------------------- */
@@ -150,7 +161,7 @@ static struct words template_expand(struct arena *a, const char *template, struc
 			char kind = *at;
 
 			if (!strchr("$<>", kind)) {
-				text = arena_printf(a, "%s%c", text, kind);
+				text = arena_printf(a, "%s%c", text, kind == '~' ? ' ' : kind);
 				continue;
 			}
 
@@ -286,13 +297,14 @@ static void line_apply(struct line *l, const struct hint_rule *rule)
 	if (rule->note)
 		l->note = rule->note;
 	l->is_rewritten = true;
+	l->is_inexact |= !rule->is_exact;
 	line_normalize(l);
 }
 
 static void line_replace(struct line *l, unsigned at, const char *word)
 {
 	l->words.items[at] = word;
-	l->is_corrected = true;
+	l->is_corrected = l->is_inexact = true;
 	line_normalize(l);
 }
 
@@ -361,7 +373,20 @@ static void line_rewrite(struct line *l)
 
 /* ---- The suggestion ----------------------------------------------------------------------- */
 
-static bool line_parses(const struct line *l)
+static bool line_only_reads(const struct line *l, const struct run *run)
+{
+	/* With --tail it ignores a configured group, and creates no topic. */
+	if (strcmp(l->words.items[0], "consumer") == 0)
+		return opt_given(run, "tail") && !opt_given(run, "group");
+	for (size_t i = 0; i < ARRAY_LEN(reading_starts); i++)
+		if (line_matches(l, 0, reading_starts[i], &(struct words){0}))
+			return true;
+	return run->verb && run->verb->is_read_only && verb_is_unique(run);
+}
+
+enum line_kind { LINE_REFUSED, LINE_READS, LINE_MAY_CHANGE };
+
+static enum line_kind line_classify(const struct line *l)
 {
 	unsigned first = l->verb && l->verb->act ? 1 : l->name_count;
 	struct run run = {.command = l->command, .name = "kavka"};
@@ -369,16 +394,23 @@ static bool line_parses(const struct line *l)
 	struct err err = {0};
 
 	if (!l->command->run)
-		return false;
+		return LINE_REFUSED;
 	words_splice(l->arena, &w, w.count, 0, l->connection);
 	arena_init(&run.arena);
 
 	void *args = arena_zalloc(&run.arena, l->command->args_size + 1);
 	int rc = opt_parse(&run, (int)(w.count - first), (char **)w.items + first, args, &err);
-	bool parses = rc == 0 && !verb_foreign_option(&run);
+	enum line_kind kind = LINE_REFUSED;
 
+	if (rc == 0 && !verb_foreign_option(&run))
+		kind = line_only_reads(l, &run) ? LINE_READS : LINE_MAY_CHANGE;
 	arena_fini(&run.arena);
-	return parses;
+	return kind;
+}
+
+static bool line_parses(const struct line *l)
+{
+	return line_classify(l) != LINE_REFUSED;
 }
 
 /* An example lacks the options that were typed, which may have limited the change or named another
@@ -428,35 +460,26 @@ static bool line_take_example(struct line *l)
 	return true;
 }
 
-/* Errors end up in logs. */
-static const char *line_redact(const struct line *l, unsigned at)
+/* The long name of the option that receives the word, or "". */
+static const char *line_receiver(const struct line *l, unsigned at)
 {
-	const char *word = l->words.items[at], *option = at > 0 ? l->words.items[at - 1] : "";
-	const struct opt *row = line_option(l, option);
-	const char *equals = strchr(word, '=');
-	struct arena *a = l->arena;
+	const char *before = at > 0 ? l->words.items[at - 1] : "";
+	const struct opt *row = line_option(l, before);
 
-	if (row)
-		option = arena_printf(a, "--%s", row->name);
-	if (word_matches(a, SECRET_OPTIONS, option) ||
-	    (l->verb && at == l->name_count && strcmp(l->verb->object, "hmac") == 0 &&
-	     !word_is_option(word)))
-		return "SECRET";
-	if (!equals)
-		return word_matches(a, SECRET_WORDS, word) ? "SECRET" : word;
-
-	const char *key = arena_strndup(a, word, (size_t)(equals - word));
-
-	if (word_matches(a, SECRET_WORDS, word))
-		return arena_printf(a, "%s=SECRET", key);
-	if ((row && row->complete == COMPLETE_CLIENT_CONFIG) ||
-	    strcmp(l->words.items[0], "profile") == 0)
-		return arena_printf(a, "%s=%s", key, setting_redact(key, equals + 1, a));
-	return word;
+	if (row && row->arg)
+		return arena_printf(l->arena, "--%s", row->name);
+	if (at < l->name_count || word_is_option(l->words.items[at]))
+		return "";
+	if (!row && word_is_option(before))
+		return before;
+	if (l->verb && l->verb->object)
+		return arena_printf(l->arena, "--%s", l->verb->object);
+	return strcmp(l->words.items[0], "profile") == 0 ? "--command-property" : "";
 }
 
-/* The first `count` words, or NULL if they are too long. */
-static const char *line_format(const struct line *l, unsigned count)
+/* The first `count` words, or NULL if they are too long. Errors end up in logs, so secrets are
+ * replaced, by variables without which a shell refuses the pasted line. */
+static const char *line_format(const struct line *l, unsigned count, unsigned *secret_count)
 {
 	const char *text = NULL;
 	struct out out;
@@ -464,8 +487,17 @@ static const char *line_format(const struct line *l, unsigned count)
 	out_init(&out, HINT_BYTES_MAX);
 	out_text(&out, "kavka");
 	for (unsigned i = 0; i < count; i++) {
+		const char *word = l->words.items[i];
+		const char *secret = secret_in_word(l->arena, line_receiver(l, i), word);
+
 		out_byte(&out, ' ');
-		escape_shell(&out, str_of(line_redact(l, i)));
+		if (!secret) {
+			escape_shell(&out, str_of(word));
+			continue;
+		}
+		if (secret > word)
+			escape_shell(&out, (struct str){word, (size_t)(secret - word)});
+		out_printf(&out, "\"" HINT_SECRET_PREFIX "%u:?}\"", ++*secret_count);
 	}
 	if (!out.failed)
 		text = arena_strndup(l->arena, (const char *)out.data, out.len);
@@ -477,6 +509,7 @@ struct hint hint_find(struct arena *a, int argc, char *const *argv)
 {
 	struct line l = {.arena = a};
 	struct hint hint = {0};
+	unsigned secret_count = 0;
 
 	if (argc > HINT_ARGS_MAX)
 		return hint;
@@ -488,11 +521,13 @@ struct hint hint_find(struct arena *a, int argc, char *const *argv)
 		if (word_matches(a, "--|-*=[Ff]alse|-*=FALSE|-*=no|-*=off", word) ||
 		    word_matches(a, "--execute=*|--yes=*|--force=*", word))
 			return hint;
+		/* Splitting such a word is a guess: it may be, or contain, an option's value. */
+		l.is_inexact |= word_matches(a, "-*=true|-*=-*|-p[!0-9]*", word);
 		if (word_matches(a, "--*=*|-?=*", word)) {
 			words_add(a, &l.words, arena_strndup(a, word, name_len));
 			if (strcmp(word + name_len, "=true") != 0)
 				words_add(a, &l.words, word + name_len + 1);
-		} else if (word_matches(a, "-b*:*|-p?*|-ojson|-oyaml|-owide", word) &&
+		} else if (word_matches(a, "-b*:*|-p?*|-n[0-9]*|-ojson|-oyaml|-owide", word) &&
 			   !word_matches(a, "-part*|-pro*|-pretty|-principal", word)) {
 			words_add(a, &l.words, arena_strndup(a, word, 2));
 			words_add(a, &l.words, word + 2);
@@ -510,9 +545,18 @@ struct hint hint_find(struct arena *a, int argc, char *const *argv)
 			  (l.is_corrected && line_verb_is(&l, DELETING_VERBS));
 	if (hint.is_example && !line_take_example(&l))
 		return hint;
+	line_apply(&l, &password_rule);
+
+	bool is_exact = !hint.is_example && !l.is_inexact && line_classify(&l) == LINE_READS;
+
 	words_splice(a, &l.words, l.words.count, 0, l.connection);
-	hint.line = line_format(&l, l.words.count);
-	hint.command = line_format(&l, l.name_count);
+	if (is_exact) {
+		hint.exact_argv = (char **)l.words.items;
+		hint.exact_argc = (int)l.words.count;
+	}
+	hint.line = line_format(&l, l.words.count, &secret_count);
+	hint.command = line_format(&l, l.name_count, &secret_count);
+	hint.has_secrets = secret_count > 0;
 	hint.note = l.note;
 	return hint;
 }
@@ -535,5 +579,7 @@ void hint_print(const struct hint *hint)
 		return;
 	if (hint->note)
 		print_error("Note: %s\n", hint->note);
+	if (hint->has_secrets)
+		print_error("Note: secrets are hidden; set or replace each SECRET variable\n");
 	print_error("%s: %s\n", hint->is_example ? "For example" : "Try", hint->line);
 }

@@ -1,4 +1,5 @@
 #include "cmd/cli/terminal/prompt.h"
+#include "cmd/cli/secret.h"
 #include "cmd/cli/terminal/confirm.h"
 #include "cmd/cli/terminal/terminal.h"
 
@@ -85,6 +86,7 @@ struct prompt {
 	bool is_continued;  /* `entry` is incomplete */
 	char *typed;        /* the edit buffer while the prompt is suspended; else NULL */
 	int typed_point;
+	char *offered; /* by prompt_retry(), until it is edited; else NULL */
 };
 
 /* readline knows one terminal, and its callbacks have no context. */
@@ -156,35 +158,13 @@ void prompt_set_history(struct prompt *p, const char *name)
 	}
 }
 
-static bool has_password(const char *line)
-{
-	static const char *const marks[] = {
-		"password",      "passwd",       "passphrase",  "secret",      "--pass",
-		"jaas.config",   "keystore.key", "private.key", "private key", "user.info",
-		"registry-user", "connect-user", "--hmac"};
-	const char *user = strstr(line, "user");
-
-	/* users create NAME -p PASSWORD */
-	if (user && strstr(user, " -p"))
-		return true;
-	for (size_t i = 0; i < ARRAY_LEN(marks); i++)
-		if (strcasestr(line, marks[i]))
-			return true;
-	for (const char *url = strstr(line, "://"); url; url = strstr(url, "://")) {
-		url += strlen("://");
-		if (url[strcspn(url, "@/ ")] == '@')
-			return true;
-	}
-	return false;
-}
-
 /* Into the file at once: several prompts may be open, and none may come to its end. */
 static void history_add(struct prompt *p, const char *line)
 {
 	char *text;
 	int fd;
 
-	if (!p->has_history || !*line || *line == ' ' || has_password(line) ||
+	if (!p->has_history || !*line || *line == ' ' || secret_in_line(line) ||
 	    (p->last && strcmp(p->last, line) == 0))
 		return;
 	rl.add_history(line);
@@ -322,6 +302,7 @@ void prompt_close(struct prompt *p)
 	free(p->text);
 	free(p->entry);
 	free(p->typed);
+	free(p->offered);
 	prompt_now = NULL;
 	uv_close((uv_handle_t *)&p->input, prompt_closed);
 	for (unsigned i = 0; i < PROMPT_SIGNAL_COUNT; i++)
@@ -363,6 +344,32 @@ void prompt_set_text(struct prompt *p, const char *text)
 	rl.rl_set_prompt(prompt_text(p));
 }
 
+/* For the first change of the offered text: its length if a command was typed after it, else 0. */
+static size_t prompt_end_offer(struct prompt *p, const char *buffer)
+{
+	size_t len = strlen(p->offered);
+	bool is_replaced =
+		strncmp(buffer, p->offered, len) == 0 && buffer[len] == p->options.command_prefix;
+
+	free(p->offered);
+	p->offered = NULL;
+	return is_replaced ? len : 0;
+}
+
+static void prompt_check_offer(struct prompt *p)
+{
+	if (!p->offered || !p->is_installed || strcmp(*rl.rl_line_buffer, p->offered) == 0)
+		return;
+
+	size_t len = prompt_end_offer(p, *rl.rl_line_buffer);
+
+	if (len == 0)
+		return;
+	rl.rl_delete_text(0, (int)len);
+	*rl.rl_point = *rl.rl_mark = *rl.rl_end;
+	rl.rl_redisplay();
+}
+
 /* From readline: a whole line, or NULL for Ctrl-D. The next prompt stands there at once, but no
  * more is read until this line was taken. */
 static void prompt_done(char *line)
@@ -386,6 +393,9 @@ static void prompt_done(char *line)
 	free(p->line);
 	p->line = line;
 	p->rest = line;
+	/* readline may take a whole line of type-ahead in one call. */
+	if (p->offered)
+		p->rest += prompt_end_offer(p, line);
 }
 
 static void prompt_install(struct prompt *p)
@@ -453,6 +463,8 @@ size_t prompt_retry(struct prompt *p, const char *text)
 	free(p->typed);
 	p->typed = lines_join(text);
 	p->typed_point = (int)strlen(p->typed);
+	free(p->offered);
+	p->offered = p->options.command_prefix ? xstrdup(p->typed) : NULL;
 	return count;
 }
 
@@ -518,6 +530,7 @@ static void prompt_polled(uv_poll_t *handle, int status, int events)
 	prompt_show(p);
 	do {
 		rl.rl_callback_read_char();
+		prompt_check_offer(p);
 		if (p->options.accepts_pasted_lines && p->is_installed && !p->rest)
 			prompt_accept_pasted_lines(p);
 	} while (p->is_installed && !p->rest && poll(&more, 1, 0) > 0);

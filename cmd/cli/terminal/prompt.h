@@ -31,7 +31,7 @@ struct prompt_words;
 struct prompt_options {
 	const char *text; /* "> " */
 	/* The file's name under $XDG_STATE_HOME/kavka (~/.local/state/kavka); NULL: no history.
-	 * It omits lines that begin with a space or seem to contain a password. */
+	 * It omits lines that begin with a space or may contain a secret (secret.h). */
 	const char *history;
 	/* TAB: `line` is what stands before the cursor; offers whole words (prompt_offer) for what
 	 * begins at the returned position. Nothing offered: the TAB goes into the line. NULL: it
@@ -46,6 +46,8 @@ struct prompt_options {
 	void *ctx;
 	/* Complete lines of a paste are returned at once instead of waiting for Enter. */
 	bool accepts_pasted_lines;
+	/* Input that begins with it replaces the text that prompt_retry() offers. 0: none. */
+	char command_prefix;
 };
 
 /* 0 or E_NOT_FOUND: no libreadline. */

@@ -1,5 +1,7 @@
 #include "cmd/cli/terminal/shell_words.h"
 
+#include "json/scan.h"
+
 #include <string.h>
 
 #define BLANKS " \t\n"
@@ -62,20 +64,74 @@ static size_t shell_words_read(struct shell_words *w, char *to)
 	return len;
 }
 
-struct shell_words shell_words_split(struct arena *arena, const char *text)
+/* Advances over one JSON value. */
+static bool json_skip(const char **at)
+{
+	struct json_scan scan = json_scan_of(str_of(*at));
+	struct json_value value;
+	bool is_valid = json_value(&scan, &value, NULL) == 0;
+
+	*at = scan.pos;
+	return is_valid;
+}
+
+static bool json_skip_member(const char **at)
+{
+	if (**at != '"' || !json_skip(at) || **at != ':')
+		return false;
+	(*at)++;
+	return json_skip(at);
+}
+
+/* The length of a word that is an object, an array, or members of an object; else 0. */
+static size_t json_word_len(const char *text)
+{
+	const char *at = text;
+	bool is_valid = *at == '{' || *at == '[' ? json_skip(&at) : json_skip_member(&at);
+
+	while (is_valid && *text == '"' && *at == ',') {
+		at++;
+		if (at[strspn(at, " ")] == '"') {
+			at += strspn(at, " ");
+			is_valid = json_skip_member(&at);
+		}
+	}
+	return is_valid && (!*at || strchr(BLANKS, *at)) ? (size_t)(at - text) : 0;
+}
+
+static struct shell_words shell_words_of(struct arena *arena, const char *text, bool keeps_json)
 {
 	/* All words but the last take at least two bytes, and none grows by unquoting. */
 	struct shell_words w = {.items = arena_array(arena, strlen(text) / 2 + 2, sizeof(char *))};
 	char *to = arena_alloc(arena, strlen(text) + 1);
 
+	w.is_json = arena_array(arena, strlen(text) / 2 + 2, sizeof(*w.is_json));
 	w.current = w.end = text;
 	shell_words_skip(&w);
 	while (*w.end && !strchr("|&", *w.end)) {
-		w.items[w.count++] = to;
-		to += shell_words_read(&w, to) + 1;
+		size_t json_len = keeps_json ? json_word_len(w.end) : 0;
+
+		w.is_json[w.count] = json_len > 0;
+		if (json_len > 0) {
+			w.items[w.count++] = arena_strndup(arena, w.end, json_len);
+			w.end += json_len;
+		} else {
+			w.items[w.count++] = to;
+			to += shell_words_read(&w, to) + 1;
+		}
 		shell_words_skip(&w);
 	}
 	return w;
+}
+
+struct shell_words shell_words_split(struct arena *arena, const char *text)
+{
+	return shell_words_of(arena, text, false);
+}
+
+struct shell_words shell_words_split_json(struct arena *arena, const char *text)
+{
+	return shell_words_of(arena, text, true);
 }
 
 bool shell_words_is_incomplete(const char *text)

@@ -9,6 +9,7 @@
 
 struct shell_words {
 	const char **items; /* ends with NULL */
+	bool *is_json;      /* for each item: shell_words_split_json() took it verbatim */
 	unsigned count;
 	const char *end;     /* in the text: an unquoted '|' or '&', or the terminator */
 	const char *current; /* in the text: the start of the word that touches `end`, else `end` */
@@ -19,6 +20,8 @@ struct shell_words {
 
 /* Gives the words of the first command of `text`, in `arena`. */
 struct shell_words shell_words_split(struct arena *arena, const char *text);
+/* The same, but a JSON object, an array or a "name":value fragment is one word, with its quotes. */
+struct shell_words shell_words_split_json(struct arena *arena, const char *text);
 
 /* Whether a shell would read another line: after an open quote, a backslash or a '|'. */
 bool shell_words_is_incomplete(const char *text);

@@ -2,13 +2,15 @@
 #include "unit/support.h"
 
 #include "cmd/cli/help/hint.h"
+#include "cmd/cli/secret.h"
 
 #define main kavka_main
 int kavka_main(int argc, char **argv);
 #include "cmd/main.c" /* NOLINT(bugprone-suspicious-include): for the table of commands */
 #undef main
 
-static void expect(const char *typed, const char *suggested)
+/* Returns whether the suggestion would be run. */
+static bool expect(const char *typed, const char *suggested)
 {
 	char *argv[32], *rest = NULL;
 	struct arena a;
@@ -24,6 +26,7 @@ static void expect(const char *typed, const char *suggested)
 
 	assert_string_equal(hint.line ? hint.line + strlen("kavka ") : "", suggested);
 	arena_fini(&a);
+	return hint.exact_argv != NULL;
 }
 
 static void test_other_tools_lines_are_translated(void **state UNUSED)
@@ -102,12 +105,53 @@ static void test_an_example_that_drops_options_changes_nothing(void **state UNUS
 	expect("groups reset g -t t --bogus", "groups reset g --to earliest -t t");
 }
 
-static void test_secrets_are_hidden(void **state UNUSED)
+#define HIDDEN "\"${SECRET_1:?}\""
+
+static void expect_secret(const char *typed, const char *suggested)
 {
-	expect("acl user create u -p hunter2", "users create u -p SECRET");
-	expect("acl user create u -phunter2", "users create u -p SECRET");
-	expect("get topics -X sasl.password=hunter2",
-	       "topics list --command-property sasl.password=SECRET");
+	expect(typed, suggested);
+	assert_int_equal(secret_in_line(typed), strstr(suggested, HIDDEN) != NULL);
+}
+
+static void test_suggestions_and_histories_hide_the_same_secrets(void **state UNUSED)
+{
+	static const char *const prompted[] = {"acl user create u -p hunter2",
+					       "acl user create u -phunter2",
+					       "create user u hunter2"};
+
+	for (size_t i = 0; i < ARRAY_LEN(prompted); i++) {
+		expect(prompted[i], "users create u");
+		assert_true(secret_in_line(prompted[i]));
+	}
+	expect_secret("get topics -X sasl.password=hunter2",
+		      "topics list --command-property sasl.password=" HIDDEN);
+	expect_secret("get topics -X un.known=x",
+		      "topics list --command-property un.known=" HIDDEN);
+	expect_secret("ctx set p bearer.auth.token=x", "profile set p bearer.auth.token=" HIDDEN);
+	expect_secret("read t --registry http://u:eA==@h", "consumer t --registry " HIDDEN);
+	expect_secret("read t --registry=u:x@h", "consumer t --registry " HIDDEN);
+	expect_secret("tokens renew eA== --silent", "tokens renew " HIDDEN " --quiet");
+	expect_secret("read t --registry http://h", "consumer t --registry http://h");
+	expect_secret("get topics -X client.id=a", "topics list --command-property client.id=a");
+	expect_secret("create user u", "users create u");
+	expect("read secrets -p 0", "consumer secrets -p 0");
+	expect("users passwd u --password-file f", "users alter u --password-file f");
+}
+
+static void test_only_exact_synonyms_of_reads_are_run(void **state UNUSED)
+{
+	assert_true(expect("tail t -n5 -f -b h:1", "consumer t --tail 5 --follow -b h:1"));
+	assert_true(expect("lag g", "groups describe g"));
+	assert_true(expect("topics list -o json", "topics list --json"));
+	assert_true(expect("topics -o json", "topics --json"));
+	assert_false(expect("tail t -g g", "consumer t -g g"));
+	assert_false(expect("tail t -G g", "consumer t -G g --tail 10"));
+	assert_false(expect("consumer t -J", "consumer t --json"));
+	assert_false(expect("lag g -t t", "groups describe g"));
+	assert_false(expect("topics lsit -o json", "topics list --json"));
+	assert_false(expect("cg delete g", "groups delete g"));
+	assert_false(expect("ctx use p", "profile use p"));
+	assert_false(expect("topics delete t --dry-run -J", "topics delete t --dry-run --json"));
 }
 
 static void test_values_are_quoted_and_not_rewritten(void **state UNUSED)
@@ -123,7 +167,8 @@ int main(void)
 		cmocka_unit_test(test_the_cluster_stays_the_same),
 		cmocka_unit_test(test_no_more_is_destroyed_than_was_asked_for),
 		cmocka_unit_test(test_an_example_that_drops_options_changes_nothing),
-		cmocka_unit_test(test_secrets_are_hidden),
+		cmocka_unit_test(test_suggestions_and_histories_hide_the_same_secrets),
+		cmocka_unit_test(test_only_exact_synonyms_of_reads_are_run),
 		cmocka_unit_test(test_values_are_quoted_and_not_rewritten),
 	};
 

@@ -50,10 +50,35 @@ static void test_a_line_continues_where_a_shell_would(void **state UNUSED)
 		assert_false(shell_words_is_incomplete(complete[i]));
 }
 
+static void test_only_json_keeps_its_quotes(void **state UNUSED)
+{
+	static const char *const cases[][2] = {
+		{"{\"a\": \"b's #|\\\"\"} x", "{\"a\": \"b's #|\\\"\"}"},
+		{"[\"a\", 1] x", "[\"a\", 1]"},
+		{"\"a\": \"b\",\"c\":1, x", "\"a\": \"b\",\"c\":1,"},
+		{"\"a b\" x", "a b"},
+		{"\"a\":b x", "a:b"},
+		{"{\"a\"} x", "{a}"},
+		{"[\"a\"]+ x", "[a]+"},
+	};
+	struct arena arena;
+
+	arena_init(&arena);
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct shell_words w = shell_words_split_json(&arena, cases[i][0]);
+
+		assert_int_equal(w.count, 2);
+		assert_string_equal(w.items[0], cases[i][1]);
+	}
+	assert_string_equal(shell_words_split(&arena, "{\"a\":1}").items[0], "{a:1}");
+	arena_fini(&arena);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_words_are_unquoted_and_not_expanded),
+		cmocka_unit_test(test_only_json_keeps_its_quotes),
 		cmocka_unit_test(test_a_line_continues_where_a_shell_would),
 	};
 
