@@ -59,10 +59,12 @@ static const struct opt acls_opts[] = {
 		  "AlterConfigs IdempotentWrite CreateTokens DescribeTokens TwoPhaseCommit",
 	 .help = "The operation to allow or deny; may be repeated; defaults to All."},
 	{"allow-principal", OPT_LIST, AT(allow_principals), .arg = "Type:name",
+	 .complete = COMPLETE_PRINCIPAL,
 	 .summary = "The principal to allow (User:alice)",
 	 .help = "The principal to allow, such as User:alice, or User:'*' for all users; may be "
 		 "repeated."},
 	{"deny-principal", OPT_LIST, AT(deny_principals), .arg = "Type:name",
+	 .complete = COMPLETE_PRINCIPAL,
 	 .summary = "The principal to deny",
 	 .help = "The principal to deny, which takes precedence over any allow rule; may be "
 		 "repeated."},
@@ -70,7 +72,7 @@ static const struct opt acls_opts[] = {
 	 .help = "The host from which --allow-principal is allowed; defaults to all hosts."},
 	{"deny-host", OPT_LIST, AT(deny_hosts), .arg = "address",
 	 .help = "The host from which --deny-principal is denied; defaults to all hosts."},
-	{"principal", OPT_LIST, AT(principals), .arg = "Type:name",
+	{"principal", OPT_LIST, AT(principals), .arg = "Type:name", .complete = COMPLETE_PRINCIPAL,
 	 .help = "List only the ACLs of this principal; may be repeated."},
 	{"producer", OPT_FLAG, AT(producer), .summary = "The ACLs that a producer needs",
 	 .help = "The ACLs for a producer: Write, Describe and Create on the topic."},

@@ -67,26 +67,27 @@ static const struct opt delete_opts[] = {
 #define SUB(label, rows, function, ...) \
 	VERB(label, .opts = (rows), .run = (function), \
 	     .args_size = sizeof(struct registry_command_args), __VA_ARGS__)
+#define SUBJECT(usage) .words = (usage), .complete_words = COMPLETE_SUBJECT
 
 static const struct command *const registry_verbs[] = {
 	SUB("list", list_opts, registry_list, .also = "ls subjects",
 	    .summary = "list all subjects"),
-	SUB("versions", versions_opts, registry_versions, .words = "subject ...",
+	SUB("versions", versions_opts, registry_versions, SUBJECT("subject ..."),
 	    .summary = "list the versions of subjects"),
 	SUB("show", show_opts, registry_show, .also = "get cat describe",
-	    .words = "id | subject [version]",
+	    SUBJECT("id | subject [version]"),
 	    .summary = "print a schema by id, or by subject and (latest) version"),
 	SUB("register", register_opts, registry_register, .also = "create add",
-	    .words = "subject file", .summary = "register a schema and print its id"),
-	SUB("check", register_opts, registry_check, .also = "test", .words = "subject file",
+	    SUBJECT("subject file"), .summary = "register a schema and print its id"),
+	SUB("check", register_opts, registry_check, .also = "test", SUBJECT("subject file"),
 	    .summary = "check a schema's compatibility with a subject"),
 	SUB("compatibility", compatibility_opts, registry_compatibility, .also = "config",
-	    .words = "[subject] [level]",
+	    SUBJECT("[subject] [level]"),
 	    .summary = "show or set the compatibility level of a subject"),
 	SUB("delete", delete_opts, registry_delete, .also = "rm remove",
-	    .words = "subject [version]", .summary = "delete a subject, or one version of it"),
+	    SUBJECT("subject [version]"), .summary = "delete a subject, or one version of it"),
 	SUB("sample", sample_opts, registry_sample, .also = "example",
-	    .words = "id | subject [version]",
+	    SUBJECT("id | subject [version]"),
 	    .summary = "print a sample value of a schema, as the producer reads it"),
 	&registry_serve_command,
 	NULL,
