@@ -1,5 +1,5 @@
 /* The console's backslash commands. Their table provides dispatch, help and completion. */
-#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/records/key_delimiter.h"
 #include "cmd/console/console_int.h"
 
 #include "base/clock.h"
@@ -13,9 +13,9 @@
 #define AT(field) offsetof(struct console_args, field)
 #define ANY UINT_MAX
 
-static backslash_fn run_topic, run_key, run_delimiter, run_headers, run_send, run_tombstone,
-	run_edit, run_begin, run_commit, run_abort, run_tail, run_seek, run_pause, run_filter,
-	run_format, run_group, run_help, run_quit;
+static backslash_fn run_topic, run_key, run_delimiter, run_headers, run_partition, run_show,
+	run_send, run_tombstone, run_edit, run_begin, run_commit, run_abort, run_tail, run_seek,
+	run_pause, run_filter, run_format, run_group, run_help, run_quit;
 
 static const struct opt filter_opts[] = {OPTS_SELECTION, OPT_END};
 static const struct opt format_opts[] = {OPTS_RECORD_FORMAT, OPTS_DECODING, OPT_END};
@@ -27,17 +27,19 @@ const struct backslash backslash_commands[] = {
 	{"delimiter", "[TEXT]", "or split each line into key and value at TEXT", run_delimiter,
 	 .operands_max = 1},
 	{"headers", "[NAME=VALUE ...]", "set their headers", run_headers, 0, ANY, .also = "header"},
+	{"partition", "[NUMBER]", "set their partition", run_partition, 0, 1, .needs = NEEDS_TOPIC},
 	{"send", "[TEXT]", "send TEXT verbatim, even if it is empty", run_send, 1, 1,
 	 .needs = NEEDS_TOPIC, .is_verbatim = true},
 	{"tombstone", "[KEY]", "send a null value", run_tombstone, 0, 1, .needs = NEEDS_TOPIC},
-	{"edit", "", "edit the last record in $EDITOR, and send it", run_edit, .also = "e",
-	 .needs = NEEDS_TOPIC},
+	{"edit", "[0@41]", "edit that record or the last typed, and send it", run_edit, 0, 1,
+	 .also = "e", .needs = NEEDS_TOPIC},
 	{"begin", "[ID]", "begin a transaction", run_begin, .operands_max = 1},
 	{"commit", "", "commit it", run_commit, .needs = NEEDS_TXN},
 	{"abort", "", "abort it", run_abort, .also = "rollback", .needs = NEEDS_TXN},
+	{"show", "0@41", "print all of that record", run_show, 1, 1, .needs = NEEDS_TOPIC},
 	{"tail", "[COUNT]", "show the last records, then new ones", run_tail, 0, 1,
 	 .needs = NEEDS_TOPIC | NEEDS_NO_GROUP},
-	{"seek", "POSITION", "read from beginning, end, 42, -10 or @-1h", run_seek, 1, 1,
+	{"seek", "POSITION", "read from beginning, end, 0@41, -10, 09:30, @-1h", run_seek, 1, 2,
 	 .needs = NEEDS_TOPIC | NEEDS_NO_GROUP, .words = "beginning end"},
 	{"pause", "", "stop showing records; an empty line resumes", run_pause,
 	 .needs = NEEDS_TOPIC},
@@ -89,7 +91,7 @@ int backslash_run(struct console *c, const char *line, struct err *err)
 {
 	const struct backslash *row = backslash_find(line);
 	/* The words may become settings, which last for the run. */
-	struct shell_words words = shell_words_split(&c->run->arena, line);
+	struct shell_words words = shell_words_split_json(&c->run->arena, line);
 	const char *name = words.count > 0 ? words.items[0] : "";
 	const char *rest = line + strcspn(line, " \t");
 
@@ -108,6 +110,7 @@ int backslash_run(struct console *c, const char *line, struct err *err)
 	if (!row)
 		return backslash_unknown(name, err);
 	words.items++;
+	words.is_json++;
 	words.count--;
 	if (words.count < row->operands_min || words.count > row->operands_max)
 		return err_set(err, E_USAGE, "usage: \\%s %s", row->name, row->operands);
@@ -132,7 +135,7 @@ static const char *setting_of(const struct shell_words *words)
 
 static int run_topic(struct console *c, const struct shell_words *words, struct err *err)
 {
-	return session_use_topic(c, words->items[0], c->args->tail, err);
+	return session_use_topic(c, words->items[0], true, err);
 }
 
 static int run_group(struct console *c, const struct shell_words *words, struct err *err)
@@ -171,7 +174,7 @@ static int run_key(struct console *c, const struct shell_words *words, struct er
 static int run_delimiter(struct console *c, const struct shell_words *words, struct err *err UNUSED)
 {
 	c->sender.key = NULL;
-	c->sender.key_delimiter = setting_of(words);
+	c->sender.key_delimiter = key_delimiter_unescape(&c->run->arena, setting_of(words));
 	return 0;
 }
 
@@ -194,6 +197,21 @@ static int run_headers(struct console *c, const struct shell_words *words, struc
 	return 0;
 }
 
+static int run_partition(struct console *c, const struct shell_words *words, struct err *err)
+{
+	char *end = NULL;
+	int64_t partition = setting_of(words) ? strtoll(words->items[0], &end, 10) : -1;
+
+	if (end && (*end || partition < 0))
+		return err_set(err, E_USAGE, "invalid partition '%s'", words->items[0]);
+
+	int rc = receiver_check_partition(c, partition, err);
+
+	if (rc == 0)
+		c->sender.partition = (int32_t)partition;
+	return rc;
+}
+
 static int run_send(struct console *c, const struct shell_words *words, struct err *err)
 {
 	return sender_send(c, c->sender.key, words->items[0], err);
@@ -208,15 +226,14 @@ static int run_tombstone(struct console *c, const struct shell_words *words, str
 	return sender_send(c, key, NULL, err);
 }
 
-static int run_edit(struct console *c, const struct shell_words *words UNUSED, struct err *err)
+static int run_edit(struct console *c, const struct shell_words *words, struct err *err)
 {
-	const char *before = c->sender.last_text ? c->sender.last_text : "", *text = before;
+	if (words->count > 0)
+		return address_edit(c, words->items[0], err);
+
+	const char *text = c->sender.last_text ? c->sender.last_text : "";
 	int rc = external_edit(c, &text, err);
 
-	if (rc == 0 && !*text)
-		return err_set(err, E_INTERRUPTED, "the text is empty: nothing was sent");
-	if (rc == 0 && strcmp(text, before) == 0)
-		rc = console_confirm(c, "The text is unchanged. Send it?", err);
 	return rc < 0 ? rc : sender_send_text(c, text, false, err);
 }
 
@@ -237,6 +254,11 @@ static int run_abort(struct console *c, const struct shell_words *words UNUSED, 
 
 /* ---- Consuming ---------------------------------------------------------------------------- */
 
+static int run_show(struct console *c, const struct shell_words *words, struct err *err)
+{
+	return address_show(c, words->items[0], err);
+}
+
 static int run_tail(struct console *c, const struct shell_words *words, struct err *err)
 {
 	char *end = NULL;
@@ -249,12 +271,22 @@ static int run_tail(struct console *c, const struct shell_words *words, struct e
 
 static int run_seek(struct console *c, const struct shell_words *words, struct err *err)
 {
+	const char *text = words->items[0], *note;
+	struct address address;
 	struct place place;
-	int rc = place_parse(words->items[0], clock_wall_ms(), &place, err);
+
+	/* A date and a time, as the table shows them. */
+	if (words->count == 2)
+		text = arena_printf(&c->scratch, "%s %s", text, words->items[1]);
+	if (address_parse(text, &address))
+		return receiver_seek_address(c, address, err);
+
+	int rc = shown_time_parse(&c->scratch, text, clock_wall_ms(), &place, &note, err);
 
 	if (rc == 0 && (place.kind == PLACE_STORED || place.kind == PLACE_STOP_TIME))
-		return err_set(err, E_USAGE, "cannot seek to '%s'", words->items[0]);
-	zoneless_note(c->run, words->items[0]);
+		return err_set(err, E_USAGE, "cannot seek to '%s'", text);
+	if (note)
+		console_say(c, TONE_DIM, "%s", note);
 	return rc < 0 ? rc : receiver_seek(c, place, err);
 }
 
@@ -295,11 +327,43 @@ static int backslash_configure(struct console *c, const struct opt *opts,
 	return display_configure(c, args, err);
 }
 
+static const char *regex_quote(struct arena *a, const char *text)
+{
+	char *quoted = arena_zalloc(a, 2 * strlen(text) + 1), *to = quoted;
+
+	for (; *text; text++) {
+		if (strchr("\\^$.|?*+()[]{}", *text))
+			*to++ = '\\';
+		*to++ = *text;
+	}
+	return quoted;
+}
+
+/* JSON in place of a regular expression stands for itself. Without a string in it, as in [123], it
+ * is more likely a character class. */
+static bool word_is_json_pattern(const struct shell_words *words, unsigned at)
+{
+	const char *before = at > 0 ? words->items[at - 1] : "";
+
+	if (!words->is_json[at] || !strchr(words->items[at], '"'))
+		return false;
+	return *before != '-' || strchr(before, '=') ||
+	       word_in("--grep --grep-key", before, strlen(before));
+}
+
 static int run_filter(struct console *c, const struct shell_words *words, struct err *err)
 {
 	struct console_args args = c->display->args;
 
 	args.selection = (struct selection_args){0};
+	args.greps_json = false;
+	for (unsigned i = 0; i < words->count; i++) {
+		if (word_is_json_pattern(words, i)) {
+			words->items[i] = regex_quote(&c->run->arena, words->items[i]);
+			args.greps_json = true;
+		}
+	}
+	c->receiver.match_count = 0;
 	return backslash_configure(c, filter_opts, words, &args, &args.selection.grep, err);
 }
 
@@ -308,8 +372,13 @@ static int run_format(struct console *c, const struct shell_words *words, struct
 	struct console_args args = *c->args;
 
 	args.selection = c->display->args.selection;
+	args.greps_json = c->display->args.greps_json;
 	/* A change of the layout must not change how records are serialized. */
-	if (words->count > 0)
-		args.registry = c->display->args.registry;
-	return backslash_configure(c, format_opts, words, &args, &args.output, err);
+	args.registry = words->count > 0 ? c->display->args.registry : topic_format_defaults(c);
+
+	int rc = backslash_configure(c, format_opts, words, &args, &args.output, err);
+
+	if (rc == 0)
+		topic_format_look_up(c);
+	return rc;
 }

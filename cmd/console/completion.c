@@ -88,7 +88,7 @@ size_t console_complete(void *ctx, struct str line, struct prompt_words *words)
 		return 0;
 
 	const struct backslash *row = backslash_find(command);
-	struct shell_words typed = shell_words_split(&c->scratch, command);
+	struct shell_words typed = shell_words_split_json(&c->scratch, command);
 	struct candidates list = {.console = c, .prefix = "", .words = words};
 
 	if (*typed.end)

@@ -1,4 +1,5 @@
 #include "cmd/cli/connection/name_prefix.h"
+#include "cmd/cli/records/key_delimiter.h"
 #include "cmd/cli/terminal/confirm.h"
 #include "cmd/console/console_int.h"
 
@@ -23,10 +24,15 @@ static const struct opt console_opts[] = {
 	 .help = "The topic to produce to and consume from."},
 	{"tail", OPT_INT, AT(tail), .arg = "count", .value = "5", .max = CONSOLE_TAIL_MAX,
 	 .help = "How many recent records to show first."},
-	{"group", OPT_STRING, AT(group), .arg = "group", .complete = COMPLETE_GROUP,
-	 .needs = "topic", .help = "Consume in this group, and commit offsets."},
+	{"from-beginning", OPT_FLAG, AT(from_beginning), .summary = "Start at the oldest record",
+	 .help = "Start at the oldest record, unless the group has an offset."},
+	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'G', .old = "g",
+	 .complete = COMPLETE_GROUP, .needs = "topic",
+	 .help = "Consume in this group, and commit offsets."},
+	{"key", OPT_STRING, AT(key), .arg = "key", .brief = 'k',
+	 .help = "The key of records that specify none."},
 	{"key-delimiter", OPT_STRING, AT(key_delimiter), .arg = "text", .brief = 'K',
-	 .help = "The separator between key and value."},
+	 .help = "The separator between key and value; \\t is a tab."},
 	OPTS_DECODING,
 	OPT_END,
 };
@@ -44,7 +50,7 @@ static const struct first_step console_first_steps[] = {
 };
 
 static const struct opt_group console_opt_groups[] = {
-	{"Records", "topic tail group key-delimiter"},
+	{"Records", "topic tail from-beginning group key key-delimiter"},
 	{"Serialization and schemas", DECODING_OPT_NAMES},
 	{0},
 };
@@ -57,7 +63,7 @@ const struct command cmd_console = {
 	.examples = console_examples,
 	.first_steps = console_first_steps,
 	.opt_groups = console_opt_groups,
-	.most_used = "tail group key-delimiter value-format registry",
+	.most_used = "tail from-beginning group key key-delimiter value-format registry",
 	.opts = console_opts,
 	.args_size = sizeof(struct console_args),
 	.run = console_run,
@@ -101,6 +107,12 @@ static void console_show_prompt(struct console *c)
 	struct text_list text = text_list_of(&c->scratch, "");
 	struct text_list state = text_list_of(&c->scratch, ", ");
 
+	if (topic_format_of(c, SERDE_VALUE))
+		text_list_add(&state, "%s", topic_format_of(c, SERDE_VALUE));
+	if (topic_format_of(c, SERDE_KEY))
+		text_list_add(&state, "%s keys", topic_format_of(c, SERDE_KEY));
+	if (s->partition >= 0)
+		text_list_add(&state, "partition %d", s->partition);
 	if (s->key)
 		text_list_add(&state, "key %s", s->key);
 	if (s->key_delimiter)
@@ -185,6 +197,8 @@ static int console_execute(struct console *c, const char *line, struct err *err)
 static void console_each_client(struct console *c, void (*each)(struct client *client))
 {
 	each(c->admin.client);
+	if (c->lookup.client)
+		each(c->lookup.client);
 	if (c->receiver.connection.client)
 		each(c->receiver.connection.client);
 	if (c->sender.connection.client)
@@ -285,6 +299,7 @@ static int console_start(struct console *c, struct err *err)
 					       .is_incomplete = console_is_incomplete,
 					       .wake = console_wake,
 					       .accepts_pasted_lines = true,
+					       .command_prefix = '\\',
 					       .ctx = c};
 	struct err why = {0};
 	int rc = prompt_open(&c->prompt, client_loop(c->admin.client), &options, err);
@@ -300,7 +315,7 @@ static int console_start(struct console *c, struct err *err)
 	c->is_busy = true;
 	session_load_history(c);
 	if (c->args->topic)
-		rc = session_use_topic(c, c->args->topic, c->args->group ? 0 : c->args->tail, &why);
+		rc = session_use_topic(c, c->args->topic, !c->args->group, &why);
 	if (rc == 0 && c->args->group)
 		rc = session_use_group(c, c->args->group, &why);
 	if (rc < 0)
@@ -333,7 +348,8 @@ static void console_stop(struct console *c)
 static int console_run(struct run *run, void *data)
 {
 	struct console_args *args = data;
-	struct console c = {.run = run, .args = args, .sender.key_delimiter = args->key_delimiter};
+	struct console c = {
+		.run = run, .args = args, .sender = {.key = args->key, .partition = -1}};
 	struct err err = {0};
 	int rc;
 
@@ -344,6 +360,9 @@ static int console_run(struct run *run, void *data)
 			"consumer");
 		return help_usage(run, &err);
 	}
+	if (opt_conflict(run, "from-beginning", "tail", &err) < 0)
+		return help_usage(run, &err);
+	c.sender.key_delimiter = key_delimiter_unescape(&run->arena, args->key_delimiter);
 	/* As a setting, it reaches the commands that the console runs. */
 	if (args->registry.url) {
 		const char *pair =
@@ -364,6 +383,8 @@ static int console_run(struct run *run, void *data)
 	}
 	connect_close(&c.admin);
 	display_free(c.display);
+	for (struct visit *v = c.visits; v; v = v->next)
+		map_fini(&v->shown_keys);
 	free(c.sender.last_text);
 	out_fini(&c.settings);
 	arena_fini(&c.scratch);

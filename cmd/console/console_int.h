@@ -4,6 +4,10 @@
  *	backslash.c	the table of backslash commands
  *	completion.c	the TAB key
  *	session.c	the clients, and the choice of topic and group
+ *	topic_format.c	how the topic's keys and values are serialized
+ *	shown_keys.c	the partitions in which keys were shown
+ *	shown_time.c	times, as they are printed and typed
+ *	address.c	the record at PARTITION@OFFSET
  *	receiver.c	the consumer
  *	display.c	decoding, filtering and printing, at a rate that a terminal can show
  *	sender.c	the producer and its transactions
@@ -21,8 +25,9 @@
 #include "cmd/cli/terminal/prompt.h"
 #include "cmd/cli/terminal/shell_words.h"
 
+#include "base/map.h"
 #include "output/tone.h"
-#include "range/place.h"
+#include "range/range.h"
 
 /* The interval of checks that no event triggers: outages, new partitions, omitted records. */
 #define CONSOLE_TICK_MS 250
@@ -37,8 +42,35 @@ struct console_args {
 	struct selection_args selection;
 	struct formatter_args formatter;
 	const char *output; /* NULL: the console's own line, unless there is a format string */
-	const char *topic, *group, *key_delimiter;
+	const char *topic, *group, *key, *key_delimiter;
 	int64_t tail;
+	bool from_beginning;
+	bool greps_json; /* a pattern was typed as JSON, so it applies to the decoded text */
+};
+
+/* What is known about the keys, or the values, of the selected topic. */
+struct part_format {
+	const char *of_subject;     /* NULL: there is no subject, or the registry did not respond */
+	bool has_schema, has_plain; /* among the records that were read */
+	bool has_warned;            /* of plain text despite a subject */
+};
+
+struct topic_format {
+	struct part_format parts[SERDE_VALUE + 1];
+	bool is_rechecked; /* the subjects were looked up again for sending */
+};
+
+/* A topic that has been selected. It lasts for the run. */
+struct visit {
+	struct visit *next; /* selected earlier; NULL for the first topic */
+	const char *topic;
+	struct registry_args formats; /* when it was left */
+	struct map shown_keys;
+};
+
+struct address {
+	int32_t partition;
+	int64_t offset;
 };
 
 struct display {
@@ -58,20 +90,25 @@ struct receiver {
 	int32_t partition_count;   /* that are assigned manually */
 	struct skipped filtered;   /* that the group commits */
 	bool is_paused;
-	bool is_paging;     /* pauses after each screenful, instead of omitting records */
-	int64_t reached_ms; /* when the brokers were last reachable */
+	bool is_paging;       /* pauses after each screenful, instead of omitting records */
+	bool is_searching;    /* from a seek until it has caught up */
+	uint64_t match_count; /* since that seek */
+	int64_t reached_ms;   /* when the brokers were last reachable */
 	bool is_unreachable;
 	struct err reported; /* the last error of a poll, which is not printed again */
 };
 
-enum sender_txn { SENDER_TXN_NONE, SENDER_TXN_OPEN, SENDER_TXN_FAILED };
+enum sender_txn { SENDER_TXN_NONE, SENDER_TXN_OPEN, SENDER_TXN_FAILED, SENDER_TXN_TIMED_OUT };
 
 struct sender {
 	struct connection connection;
 	struct producer *producer; /* NULL until it is needed */
 	struct timer watch;
 	enum sender_txn txn;
-	const char *key, *key_delimiter; /* at most one is set */
+	int64_t txn_started_ms;          /* at its first record; 0: it has none */
+	const char *key, *key_delimiter; /* with both, `key` is for lines without the delimiter */
+	int32_t partition;               /* -1: the partitioner's choice */
+	int32_t delivered_partition;     /* of the last record */
 	struct record_header *headers;
 	size_t header_count;
 	char *last_text; /* for the editor; NULL: none */
@@ -82,11 +119,13 @@ struct console {
 	const struct console_args *args;
 	struct arena scratch; /* of one turn of the main loop */
 	struct connection admin;
-	struct out settings; /* as a config file, for child processes */
+	struct connection lookup; /* while a record is fetched by its address */
+	struct out settings;      /* as a config file, for child processes */
 	const char *cluster_name;
 	const char *topic; /* NULL: none */
 	bool is_protected;
-	bool has_schema[SERDE_VALUE + 1]; /* a key or value was read with a schema id */
+	struct visit *visits, *visit; /* all, and the one selected last */
+	struct topic_format format;
 	struct signals signals;
 	struct prompt *prompt;
 	bool is_busy; /* executing a line */
@@ -149,11 +188,51 @@ MUST_USE int session_connect(struct console *c, enum client_role role, const cha
 void session_disconnect(struct console *c, struct connection *connection);
 /* Gives the prompt the history of the cluster and topic. */
 void session_load_history(struct console *c);
-/* Leaves any group, and shows the last `tail` records. If the topic does not exist and is not
- * created, nothing changes. */
-MUST_USE int session_use_topic(struct console *c, const char *topic, int64_t tail, struct err *err);
+/* Leaves any group. With `shows_past`, starts at --tail or --from-beginning, else at the end. If
+ * the topic does not exist and is not created, nothing changes. */
+MUST_USE int session_use_topic(struct console *c, const char *topic, bool shows_past,
+			       struct err *err);
 /* NULL: leaves the group. */
 MUST_USE int session_use_group(struct console *c, const char *group, struct err *err);
+
+/* ---- topic_format.c ---- */
+
+/* Gives the display the formats and schemas for the topic that is about to be selected. */
+MUST_USE int topic_format_switch(struct console *c, const struct visit *to, struct err *err);
+/* The command line's, as far as they apply to the selected topic. */
+struct registry_args topic_format_defaults(const struct console *c);
+/* Asks the registry for the topic's subjects. A failure is only warned of. */
+void topic_format_look_up(struct console *c);
+void topic_format_observe(struct console *c, const struct record *record);
+/* The format that the user gave, other than auto; or NULL. */
+const char *topic_format_given(const struct console *c, enum serde_part part);
+/* The format in effect for sending; NULL: plain text. */
+const char *topic_format_of(const struct console *c, enum serde_part part);
+/* The same for text that is about to be sent. E_INVALID: plain text among serialized records. */
+MUST_USE int topic_format_choose(struct console *c, enum serde_part part, const char **format,
+				 struct err *err);
+
+/* ---- shown_keys.c ---- */
+
+void shown_keys_add(struct console *c, const struct record_view *v);
+/* Whether the selected topic has shown these bytes as a key in the partition. */
+bool shown_keys_has(const struct console *c, struct slice key, int32_t partition);
+
+/* ---- shown_time.c ---- */
+
+/* Local time with its offset from UTC, and with the date unless it is recent. */
+const char *shown_time_format(struct arena *a, int64_t timestamp, int64_t now_ms);
+/* place_parse(), which also takes a time of day. *note tells how a time without a zone was read,
+ * or is NULL. */
+MUST_USE int shown_time_parse(struct arena *a, const char *text, int64_t now_ms, struct place *out,
+			      const char **note, struct err *err);
+
+/* ---- address.c ---- */
+
+bool address_parse(const char *text, struct address *out);
+/* Neither moves the receiver, nor applies the filter. */
+MUST_USE int address_show(struct console *c, const char *address, struct err *err);
+MUST_USE int address_edit(struct console *c, const char *address, struct err *err);
 
 /* ---- receiver.c ---- */
 
@@ -164,6 +243,13 @@ void receiver_close(struct console *c);
 /* Shows the last `count` selected records. Reading continues at the end, even after an error. */
 MUST_USE int receiver_tail(struct console *c, int64_t count, struct err *err);
 MUST_USE int receiver_seek(struct console *c, struct place place, struct err *err);
+/* The other partitions continue at their ends. */
+MUST_USE int receiver_seek_address(struct console *c, struct address at, struct err *err);
+/* From `from` to the current end. */
+void receiver_range_init(const struct receiver *r, struct range *range, struct place from);
+int32_t receiver_partition_count(const struct console *c);
+/* E_NOT_FOUND if the topic has no such partition. */
+MUST_USE int receiver_check_partition(struct console *c, int64_t partition, struct err *err);
 void receiver_resume(struct console *c);
 /* Waits up to a tick for records, and shows them. */
 void receiver_step(struct console *c);
@@ -180,6 +266,8 @@ int display_select(struct console *c, const struct record_view *v,
 /* Prints the record if it is selected. With `may_omit`, a full window only counts it. Returns what
  * display_select() does. */
 int display_record(struct console *c, const struct record_view *v, bool may_omit);
+/* Prints all of a record, with a line for each field. */
+MUST_USE int display_whole(struct console *c, const struct record_view *v, struct err *err);
 bool display_page_is_full(const struct display *d);
 /* Reports the omitted records, and starts a new window. */
 void display_restart(struct console *c);
@@ -194,6 +282,11 @@ MUST_USE int sender_send(struct console *c, const char *key, const char *value, 
  * value must be JSON, and is compacted. */
 MUST_USE int sender_send_text(struct console *c, const char *text, bool is_document,
 			      struct err *err);
+/* Sends `value` with the key, headers and partition of `original`. With a NULL `format`, the topic
+ * decides. */
+MUST_USE int sender_send_copy(struct console *c, const struct record_view *original,
+			      const char *value, const char *format,
+			      const struct serde_origin *origin, struct err *err);
 /* The value in `text`; NULL if the key delimiter is missing. */
 const char *sender_value_of(const struct sender *s, const char *text);
 /* A NULL id is generated. */
@@ -210,7 +303,8 @@ bool external_is_offered(const struct command *command);
 MUST_USE int external_run(struct console *c, const struct shell_words *words, struct err *err);
 /* The same, but appends its standard output to `out`. Failures are silent. */
 void external_capture(struct console *c, const struct shell_words *words, struct out *out);
-/* Lets the user edit *text, and gives the result in c->scratch, without its final newline. */
+/* Lets the user edit *text, and gives the result in c->scratch, without its final newline.
+ * E_INTERRUPTED: it is empty, or it is unchanged and the user declines to send it. */
 MUST_USE int external_edit(struct console *c, const char **text, struct err *err);
 
 #endif

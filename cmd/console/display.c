@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "output/escape.h"
 #include "output/print.h"
 #include "output/print_buffered.h"
 #include "output/text_width.h"
@@ -11,7 +12,6 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <time.h>
 
 /* More output than this would delay the echo of keystrokes on a remote terminal. */
 #define WINDOW_MS 1000
@@ -20,7 +20,6 @@
 #define PAGE_MARGIN_ROWS 4
 /* Half a screen. */
 #define FIELD_COLUMNS_MAX 1000
-#define DAY_MS INT64_C(86400000)
 
 /* An interrupted filter cannot run again, so Ctrl-C stops only one that blocks the loop. */
 static bool display_is_interrupted(void)
@@ -51,6 +50,7 @@ int display_configure(struct console *c, const struct console_args *args, struct
 						 .selection = &d->args.selection,
 						 .formatter = &d->args.formatter,
 						 .output = args->output,
+						 .greps_decoded = args->greps_json,
 						 .is_interrupted = display_is_interrupted};
 	const char *format = args->formatter.format;
 	bool has_registry = config_names_registry(&registry, &env, NULL, &c->scratch);
@@ -93,20 +93,6 @@ void display_free(struct display *d)
 
 /* ---- The console's own format ------------------------------------------------------------- */
 
-/* Local time, with the date unless it is within the last day. */
-static void print_time(int64_t timestamp)
-{
-	int64_t now_ms = clock_wall_ms();
-	bool is_recent = timestamp > now_ms - DAY_MS && timestamp < now_ms + DAY_MS;
-	const time_t seconds = timestamp / 1000;
-	char text[32] = "-";
-	struct tm tm;
-
-	if (timestamp >= 0 && localtime_r(&seconds, &tm))
-		(void)strftime(text, sizeof(text), is_recent ? "%T" : "%F %T", &tm);
-	print_text("%s", text);
-}
-
 static void print_field(const char *before, struct str text, enum tone tone)
 {
 	struct out fitted;
@@ -122,14 +108,10 @@ static void print_field(const char *before, struct str text, enum tone tone)
 	out_fini(&fitted);
 }
 
-/* 0@42 10:15:02 [key] value  name=value */
-static int display_line(struct console *c, const struct record_view *v, struct err *err)
+/* Decodes the key and the value, and prints the address and the time. */
+static int display_head(struct formatter *f, const struct record_view *v,
+			struct str parts[SERDE_VALUE + 1], struct err *err)
 {
-	struct formatter *f = &c->display->decoding.formatter;
-	struct str parts[SERDE_VALUE + 1];
-	struct record_header header;
-	const uint8_t *pos = NULL;
-
 	arena_reset(&f->scratch);
 	for (enum serde_part part = SERDE_KEY; part <= SERDE_VALUE; part++) {
 		int rc = formatter_part(f, v, part, &parts[part], err);
@@ -137,9 +119,54 @@ static int display_line(struct console *c, const struct record_view *v, struct e
 		if (rc < 0)
 			return rc;
 	}
-	print_text("%s%d@%" PRId64 " ", tone_on(TONE_DIM), v->partition, v->record->offset);
-	print_time(v->record->timestamp);
-	print_text("%s ", tone_off());
+	print_text("%s%d@%" PRId64 " %s%s ", tone_on(TONE_DIM), v->partition, v->record->offset,
+		   shown_time_format(&f->scratch, v->record->timestamp, clock_wall_ms()),
+		   tone_off());
+	return 0;
+}
+
+static void print_whole_field(const char *label, struct str text)
+{
+	print_text("\n%s%s:%s ", tone_on(TONE_DIM), label, tone_off());
+	if (str_is_null(text))
+		print_field("", text, TONE_DIM);
+	else
+		print_lines(text);
+}
+
+int display_whole(struct console *c, const struct record_view *v, struct err *err)
+{
+	struct str parts[SERDE_VALUE + 1];
+	struct record_header header;
+	const uint8_t *pos = NULL;
+	int rc = display_head(&c->display->decoding.formatter, v, parts, err);
+
+	if (rc < 0)
+		return rc;
+	print_whole_field("key", parts[SERDE_KEY]);
+	while (record_header_next(v->record, &pos, &header)) {
+		const char *name = escape_terminal_str(&c->scratch, header.key);
+
+		print_whole_field(arena_printf(&c->scratch, "header %s", name),
+				  (struct str){(const char *)header.value.data, header.value.len});
+	}
+	print_whole_field("value", parts[SERDE_VALUE]);
+	print_byte('\n');
+	shown_keys_add(c, v);
+	return 0;
+}
+
+/* 0@42 10:15:02+02:00 [key] value  name=value */
+static int display_line(struct console *c, const struct record_view *v, struct err *err)
+{
+	struct formatter *f = &c->display->decoding.formatter;
+	struct str parts[SERDE_VALUE + 1];
+	struct record_header header;
+	const uint8_t *pos = NULL;
+	int rc = display_head(f, v, parts, err);
+
+	if (rc < 0)
+		return rc;
 	if (!str_is_null(parts[SERDE_KEY])) {
 		print_field("[", parts[SERDE_KEY], TONE_CYAN);
 		print_text("] ");
@@ -180,8 +207,7 @@ int display_select(struct console *c, const struct record_view *v,
 		console_report(c, &err);
 		return count;
 	}
-	c->has_schema[SERDE_KEY] |= serde_has_schema_id(serde, SERDE_KEY, v->record);
-	c->has_schema[SERDE_VALUE] |= serde_has_schema_id(serde, SERDE_VALUE, v->record);
+	topic_format_observe(c, v->record);
 	if (count == E_INTERRUPTED) {
 		display_stop_filter(c->display);
 		c->display->args.selection = (struct selection_args){0};
@@ -248,6 +274,8 @@ int display_record(struct console *c, const struct record_view *v, bool may_omit
 	}
 	for (int i = 0; i < count; i++)
 		display_print(c, &results[i]);
+	if (count > 0)
+		shown_keys_add(c, v);
 	return count;
 }
 

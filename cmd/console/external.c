@@ -1,5 +1,6 @@
 /* The console's child processes: other kavka commands and the editor. */
 #include "cmd/cli/connection/profile.h"
+#include "cmd/cli/help/hint.h"
 #include "cmd/console/console_int.h"
 
 #include "base/memory_file.h"
@@ -82,11 +83,18 @@ int external_run(struct console *c, const struct shell_words *words, struct err 
 	struct subprocess child = {0};
 	int rc;
 
+	for (unsigned i = 0; i < words->count; i++)
+		if (strstr(words->items[i], HINT_SECRET_PREFIX))
+			return err_set(err, E_USAGE, "replace %s: variables are not expanded",
+				       words->items[i]);
 	prompt_suspend(c->prompt);
 	rc = external_start(c, words, options, &child, err);
 	if (rc == 0)
 		rc = external_wait(c, child.pid, words->items[0], err);
-	/* The command may have added partitions. */
+	/* The command may have added partitions or subjects. */
+	c->format.is_rechecked = false;
+	if (strcmp(command_find(words->items[0])->name, "registry") == 0)
+		topic_format_look_up(c);
 	if (c->receiver.consumer)
 		client_refresh(c->receiver.connection.client);
 	if (c->sender.producer)
@@ -143,7 +151,7 @@ static int external_edit_file(struct console *c, const char *path, const char **
 
 int external_edit(struct console *c, const char **text, struct err *err)
 {
-	const char *dir = getenv("TMPDIR");
+	const char *dir = getenv("TMPDIR"), *before = *text;
 	char *path =
 		arena_printf(&c->scratch, "%s/kavka-record-XXXXXX", dir && *dir ? dir : "/tmp");
 	int fd = mkstemp(path), rc = 0;
@@ -156,5 +164,9 @@ int external_edit(struct console *c, const char **text, struct err *err)
 	if (rc == 0)
 		rc = external_edit_file(c, path, text, err);
 	unlink(path);
+	if (rc == 0 && !**text)
+		return err_set(err, E_INTERRUPTED, "the text is empty: nothing was sent");
+	if (rc == 0 && strcmp(*text, before) == 0)
+		return console_confirm(c, "The text is unchanged. Send it?", err);
 	return rc;
 }

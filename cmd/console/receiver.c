@@ -11,7 +11,6 @@
 #include "base/clock.h"
 #include "base/text_list.h"
 #include "format/collector.h"
-#include "range/range.h"
 
 #include <inttypes.h>
 #include <strings.h>
@@ -49,7 +48,8 @@ int receiver_open(struct console *c, const char *group, struct err *err)
 	receiver_close(c);
 	if (group) {
 		pairs[1] = arena_printf(&c->scratch, "group.id=%s", group);
-		pairs[2] = NULL;
+		if (!c->args->from_beginning)
+			pairs[2] = NULL;
 	}
 	rc = session_connect(c, CLIENT_CONSUMER, pairs, &r->connection, err);
 	if (rc == 0)
@@ -96,6 +96,23 @@ void receiver_close(struct console *c)
 
 /* ---- Positions ---------------------------------------------------------------------------- */
 
+int32_t receiver_partition_count(const struct console *c)
+{
+	return client_topic(c->receiver.connection.client, str_of(c->topic))->partition_count;
+}
+
+int receiver_check_partition(struct console *c, int64_t partition, struct err *err)
+{
+	int rc = 0;
+
+	if (partition >= receiver_partition_count(c))
+		rc = client_refresh_wait(c->receiver.connection.client, err);
+	if (rc == 0 && partition >= receiver_partition_count(c))
+		return err_set(err, E_NOT_FOUND, "topic %s has no partition %" PRId64, c->topic,
+			       partition);
+	return rc;
+}
+
 /* Gives all partitions of the topic in c->scratch. Their offsets make consumer_assign() start a
  * new partition at its beginning, and leave the others where they are. */
 static size_t receiver_partitions(struct console *c, struct position **out)
@@ -135,8 +152,7 @@ static void receiver_assign(struct console *c, const struct position *parts, siz
 	c->receiver.partition_count = (int32_t)count;
 }
 
-/* From `from` to the current end. */
-static void receiver_range_init(const struct receiver *r, struct range *range, struct place from)
+void receiver_range_init(const struct receiver *r, struct range *range, struct place from)
 {
 	const char *isolation = client_config_str(r->connection.config, CC_ISOLATION_LEVEL);
 
@@ -145,12 +161,18 @@ static void receiver_range_init(const struct receiver *r, struct range *range, s
 	range->stops_at_end = true;
 }
 
-static int receiver_start_range(struct console *c, struct range *range, struct err *err)
+/* The range applies to the partition `only`, and the others go to their ends. -1: to all. */
+static int receiver_start_range(struct console *c, struct range *range, int32_t only,
+				struct err *err)
 {
 	struct position *parts;
 	size_t count = receiver_partitions(c, &parts);
-	int rc = range_resolve(range, c->receiver.connection.client, parts, count, clock_wall_ms(),
-			       err);
+
+	for (size_t i = 0; i < count; i++)
+		parts[i].offset = OFFSET_END;
+
+	int rc = range_resolve(range, c->receiver.connection.client, parts + MAX(only, 0),
+			       only < 0 ? count : 1, clock_wall_ms(), err);
 
 	if (rc < 0)
 		return rc;
@@ -167,19 +189,43 @@ static void receiver_clamped(void *ctx, const struct position *at, int64_t first
 		    at->partition, at->offset, at->offset < first ? "beginning" : "end");
 }
 
-int receiver_seek(struct console *c, struct place place, struct err *err)
+static int receiver_move(struct console *c, struct place place, int32_t only, struct err *err)
 {
+	struct receiver *r = &c->receiver;
 	struct range range;
 	int rc;
 
-	receiver_range_init(&c->receiver, &range, place);
+	receiver_range_init(r, &range, place);
 	range.missing = receiver_clamped;
 	range.ctx = c;
-	rc = receiver_start_range(c, &range, err);
-	if (rc == 0)
-		c->receiver.is_paging = place.kind != PLACE_END;
+	rc = receiver_start_range(c, &range, only, err);
+	if (rc == 0) {
+		r->is_paging = r->is_searching = place.kind != PLACE_END;
+		r->match_count = 0;
+	}
 	range_fini(&range);
 	return rc;
+}
+
+int receiver_seek(struct console *c, struct place place, struct err *err)
+{
+	return receiver_move(c, place, -1, err);
+}
+
+int receiver_seek_address(struct console *c, struct address at, struct err *err)
+{
+	int rc = receiver_check_partition(c, at.partition, err);
+
+	return rc < 0 ? rc
+		      : receiver_move(c, (struct place){PLACE_OFFSET, at.offset}, at.partition,
+				      err);
+}
+
+static void receiver_report_matches(struct console *c, uint64_t count, bool is_complete)
+{
+	if (c->display->decoding.selector)
+		console_say(c, TONE_DIM, "%" PRIu64 " match%s%s", count, count == 1 ? "" : "es",
+			    is_complete ? "" : "; there may be older ones");
 }
 
 /* ---- The last records --------------------------------------------------------------------- */
@@ -228,7 +274,7 @@ static void receiver_continue(struct console *c, struct range *range)
 	}
 	receiver_assign(c, parts, count);
 	receiver_resume(c);
-	c->receiver.is_paging = false;
+	c->receiver.is_paging = c->receiver.is_searching = false;
 	if (is_held)
 		console_say(c, TONE_YELLOW, "an open transaction holds back later records");
 }
@@ -246,14 +292,19 @@ int receiver_tail(struct console *c, int64_t count, struct err *err)
 	receiver_range_init(r, &range, (struct place){PLACE_BEFORE_END, count});
 	range.is_tail = true;
 	range.patience_ms = TAIL_PATIENCE_MS;
-	rc = receiver_start_range(c, &range, err);
+	rc = receiver_start_range(c, &range, -1, err);
 	while (rc == 0 && r->partition_count > 0) {
 		rc = range_step(&range, r->connection.client, r->consumer, err);
 		if (rc == 0)
 			rc = receiver_collect(c, &range, collector, err);
 	}
-	for (size_t i = 0, found = collector_finish(collector).record_count; i < found; i++)
+
+	size_t found = collector_finish(collector).record_count;
+
+	for (size_t i = 0; i < found; i++)
 		display_record(c, collector_get(collector, i), false);
+	if (rc >= 0 && count > 0)
+		receiver_report_matches(c, found, found < (size_t)count);
 	receiver_continue(c, &range);
 	range_fini(&range);
 	collector_free(collector);
@@ -303,6 +354,7 @@ static void receiver_show(struct console *c, const struct consumer_batch *batch)
 					view.record->offset);
 			return;
 		}
+		r->match_count += selected > 0;
 		receiver_count(c, &view, selected > 0);
 	}
 }
@@ -352,6 +404,9 @@ void receiver_step(struct console *c)
 		/* A permanent error would be returned again at once. */
 		client_sleep(r->connection.client, CONSOLE_TICK_MS);
 	} else if (r->is_paging && !r->is_paused && consumer_is_caught_up(r->consumer)) {
+		if (r->is_searching)
+			receiver_report_matches(c, r->match_count, true);
+		r->is_searching = false;
 		r->is_paging = r->group != NULL;
 		display_restart(c);
 	}

@@ -3,6 +3,7 @@
 #include "cmd/cli/connection/name_prefix.h"
 #include "cmd/console/console_int.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "client/guard/guard.h"
 #include "json/write.h"
@@ -18,6 +19,7 @@ static void sender_delivered(void *ctx, const struct producer_report *report)
 {
 	struct console *c = ctx;
 
+	c->sender.delivered_partition = report->partition;
 	if (report->rc < 0) {
 		if (report->may_be_written && c->sender.txn == SENDER_TXN_NONE)
 			console_say(c, TONE_YELLOW, "the record may have been written");
@@ -66,33 +68,94 @@ void sender_close(struct console *c)
 	producer_free(c->sender.producer);
 	c->sender.producer = NULL;
 	c->sender.txn = SENDER_TXN_NONE;
+	c->sender.txn_started_ms = 0;
 	session_disconnect(c, &c->sender.connection);
 }
 
 /* ---- Records ------------------------------------------------------------------------------ */
 
+static int64_t sender_txn_timeout_ms(const struct sender *s)
+{
+	return client_config_int(s->connection.config, CC_TRANSACTION_TIMEOUT_MS);
+}
+
 static int sender_check_txn(const struct sender *s, struct err *err)
 {
+	if (s->txn == SENDER_TXN_TIMED_OUT)
+		return err_set(err, E_TIMEOUT,
+			       "the transaction timed out after %" PRId64
+			       " s, and its records are discarded: end it with \\abort",
+			       sender_txn_timeout_ms(s) / 1000);
 	if (s->txn == SENDER_TXN_FAILED)
 		return err_set(err, E_INVALID, "the transaction has failed: end it with \\abort");
 	return 0;
 }
 
-static int sender_encode(struct console *c, struct serde *serde, enum serde_part part,
-			 const char *text, struct slice *out, struct err *err)
+/* Kafka has no error for it: the coordinator aborts the transaction and fences its producer. */
+static bool sender_txn_has_timed_out(const struct sender *s, const struct err *err)
 {
-	const char *name = part == SERDE_KEY ? "key" : "value";
+	if (err->code != E_KAFKA || s->txn_started_ms == 0 || producer_is_in_doubt(s->producer))
+		return false;
+	switch (err->kafka_error) {
+	case KERR_PRODUCER_FENCED:
+	case KERR_INVALID_PRODUCER_EPOCH:
+	case KERR_INVALID_TXN_STATE:
+	case KERR_TRANSACTION_ABORTABLE:
+		return clock_wall_ms() - s->txn_started_ms >= sender_txn_timeout_ms(s);
+	default: return false;
+	}
+}
 
+/* Returns the error to report. */
+static int sender_fail_txn(struct sender *s, int rc, struct err *err)
+{
+	if (sender_txn_has_timed_out(s, err)) {
+		s->txn = SENDER_TXN_TIMED_OUT;
+		return sender_check_txn(s, err);
+	}
+	s->txn = SENDER_TXN_FAILED;
+	return producer_is_in_doubt(s->producer) ? err_add(err, rc, "the commit may have succeeded")
+						 : rc;
+}
+
+static void sender_registered(void *ctx, const char *text)
+{
+	console_say(ctx, TONE_YELLOW, "%s", text);
+}
+
+/* Opens the producer, and gives a serializer. A format may be NULL. */
+static int sender_prepare(struct console *c, const char *key_format, const char *value_format,
+			  struct serde **out, struct err *err)
+{
+	const struct registry_env env = registry_env_of(&c->args->cluster);
+	struct registry_args *args =
+		arena_memdup(&c->scratch, &c->display->args.registry, sizeof(*args));
+	int rc = sender_check_txn(&c->sender, err);
+
+	args->is_writing = true;
+	/* With a schema, an explicit format would require a registry. */
+	if (!args->key_schema)
+		args->key_format = key_format;
+	if (!args->value_schema)
+		args->value_format = value_format;
+	if (rc == 0 && !c->sender.producer)
+		rc = sender_open(c, NULL, err);
+	if (rc == 0)
+		rc = serde_new(out, args, &env, NULL, err);
+	if (rc == 0)
+		serde_on_register(*out, sender_registered, c);
+	return rc;
+}
+
+static int sender_encode(struct console *c, struct serde *serde, enum serde_part part,
+			 const struct serde_origin *origin, const char *text, struct slice *out,
+			 struct err *err)
+{
 	if (!text)
 		return 0;
 	if (serde_has(serde, part))
-		return serde_encode(serde, part, str_of(c->topic), str_of(text), out, err);
-	/* Decoded records look like plain JSON, which the topic's consumers could not read. */
-	if (c->has_schema[part])
-		return err_set(err, E_INVALID,
-			       "the topic's %ss have a schema: use \\format --%s-format registry "
-			       "(or string, for plain text)",
-			       name, name);
+		return serde_encode_from(serde, part, str_of(c->topic), origin, str_of(text), out,
+					 err);
 	*out = (struct slice){.data = (const uint8_t *)text, .len = strlen(text)};
 	return 0;
 }
@@ -102,6 +165,8 @@ static int sender_deliver(struct console *c, const struct producer_record *recor
 	struct sender *s = &c->sender;
 	int rc;
 
+	if (s->txn == SENDER_TXN_OPEN && s->txn_started_ms == 0)
+		s->txn_started_ms = clock_wall_ms();
 	s->watch.fire = sender_watch;
 	client_timer_start(c->admin.client, &s->watch, DELAY_MS);
 	rc = producer_send_wait(s->producer, record, err);
@@ -111,40 +176,97 @@ static int sender_deliver(struct console *c, const struct producer_record *recor
 	if (rc == E_INTERRUPTED)
 		err_set(err, rc, "cancelled");
 	if (rc < 0 && s->txn == SENDER_TXN_OPEN)
-		s->txn = SENDER_TXN_FAILED;
-	else if (rc < 0)
+		return sender_fail_txn(s, rc, err);
+	if (rc < 0)
 		sender_close(c);
+	return rc;
+}
+
+/* Compaction and ordering work within a partition. So a key that was shown elsewhere is reported,
+ * and its tombstone goes there too unless the user chose the partition. */
+static int sender_route(struct console *c, struct producer_record record, struct err *err)
+{
+	bool follows_key = !record.value.data && record.partition < 0;
+	int rc = sender_deliver(c, &record, err);
+	int32_t chosen = c->sender.delivered_partition;
+
+	for (int32_t i = 0; rc == 0 && record.key.data && i < receiver_partition_count(c); i++) {
+		if (i == chosen || !shown_keys_has(c, record.key, i))
+			continue;
+		if (follows_key) {
+			console_say(
+				c, TONE_YELLOW,
+				"this key was shown in partition %d, which gets a tombstone too",
+				i);
+			record.partition = i;
+			rc = sender_deliver(c, &record, err);
+		} else {
+			console_say(
+				c, TONE_YELLOW,
+				"this key was shown in partition %d; \\partition %d sends there", i,
+				i);
+		}
+	}
 	return rc;
 }
 
 int sender_send(struct console *c, const char *key, const char *value, struct err *err)
 {
-	const struct registry_env env = registry_env_of(&c->args->cluster);
-	struct registry_args formats = c->display->args.registry;
-	struct sender *s = &c->sender;
+	const struct sender *s = &c->sender;
+	const struct serde_origin none = {0};
 	struct producer_record record = {.topic = str_of(c->topic),
-					 .partition = -1,
+					 .partition = s->partition,
 					 .timestamp = -1,
 					 .headers = s->headers,
 					 .header_count = s->header_count};
+	const char *key_format = NULL, *value_format = NULL;
 	struct serde *serde = NULL;
-	int rc = sender_check_txn(s, err);
+	int rc = key ? topic_format_choose(c, SERDE_KEY, &key_format, err) : 0;
 
-	formats.is_writing = true;
-	if (str_is(str_of(formats.key_format), SERDE_AUTO))
-		formats.key_format = NULL;
-	if (str_is(str_of(formats.value_format), SERDE_AUTO))
-		formats.value_format = NULL;
-	if (rc == 0 && !s->producer)
-		rc = sender_open(c, NULL, err);
+	if (rc == 0 && value)
+		rc = topic_format_choose(c, SERDE_VALUE, &value_format, err);
 	if (rc == 0)
-		rc = serde_new(&serde, &formats, &env, NULL, err);
+		rc = sender_prepare(c, key_format, value_format, &serde, err);
 	if (rc == 0)
-		rc = sender_encode(c, serde, SERDE_KEY, key, &record.key, err);
+		rc = sender_encode(c, serde, SERDE_KEY, &none, key, &record.key, err);
 	if (rc == 0)
-		rc = sender_encode(c, serde, SERDE_VALUE, value, &record.value, err);
+		rc = sender_encode(c, serde, SERDE_VALUE, &none, value, &record.value, err);
 	if (rc == 0)
-		rc = sender_deliver(c, &record, err);
+		rc = sender_route(c, record, err);
+	serde_free(serde);
+	return rc;
+}
+
+int sender_send_copy(struct console *c, const struct record_view *original, const char *value,
+		     const char *format, const struct serde_origin *origin, struct err *err)
+{
+	const struct record *r = original->record;
+	struct record_header header,
+		*headers = arena_array(&c->scratch, r->header_count + 1, sizeof(*headers));
+	struct producer_record record = {.topic = original->topic,
+					 .partition = original->partition,
+					 .timestamp = -1,
+					 .key = r->key,
+					 .headers = headers};
+	struct serde *serde = NULL;
+	const uint8_t *pos = NULL;
+	int rc = format ? 0 : topic_format_choose(c, SERDE_VALUE, &format, err);
+
+	if (rc == 0)
+		rc = sender_prepare(c, NULL, format, &serde, err);
+	if (rc == 0)
+		rc = sender_encode(c, serde, SERDE_VALUE, origin, value, &record.value, err);
+	while (rc == 0 && record_header_next(r, &pos, &header)) {
+		if (serde_header_conflicts(serde, SERDE_VALUE, header.key))
+			console_say(
+				c, TONE_YELLOW,
+				"omitting the header %.*s, which does not apply to the new value",
+				STR(header.key));
+		else
+			headers[record.header_count++] = header;
+	}
+	if (rc == 0)
+		rc = sender_route(c, record, err);
 	serde_free(serde);
 	return rc;
 }
@@ -156,7 +278,9 @@ const char *sender_value_of(const struct sender *s, const char *text)
 
 	const char *delimiter = strstr(text, s->key_delimiter);
 
-	return delimiter ? delimiter + strlen(s->key_delimiter) : NULL;
+	if (delimiter)
+		return delimiter + strlen(s->key_delimiter);
+	return s->key ? text : NULL;
 }
 
 int sender_send_text(struct console *c, const char *text, bool is_document, struct err *err)
@@ -170,7 +294,7 @@ int sender_send_text(struct console *c, const char *text, bool is_document, stru
 	s->last_text = xstrdup(text);
 	if (!value)
 		return err_set(err, E_MALFORMED, "expected KEY%sVALUE", s->key_delimiter);
-	if (s->key_delimiter)
+	if (s->key_delimiter && strstr(text, s->key_delimiter))
 		key = arena_strndup(&c->scratch, text,
 				    (size_t)(value - text) - strlen(s->key_delimiter));
 	if (!is_document)
@@ -209,7 +333,7 @@ int sender_begin(struct console *c, const char *transactional_id, struct err *er
 	console_say(c, TONE_GREEN,
 		    "transaction begun: \\commit or \\abort within %" PRId64
 		    " s of its first record",
-		    client_config_int(s->connection.config, CC_TRANSACTION_TIMEOUT_MS) / 1000);
+		    sender_txn_timeout_ms(s) / 1000);
 	return 0;
 }
 
@@ -221,12 +345,8 @@ int sender_commit(struct console *c, struct err *err)
 	if (rc < 0)
 		return rc;
 	rc = producer_commit(s->producer, err);
-	if (rc < 0) {
-		s->txn = SENDER_TXN_FAILED;
-		return producer_is_in_doubt(s->producer)
-			       ? err_add(err, rc, "the commit may have succeeded")
-			       : rc;
-	}
+	if (rc < 0)
+		return sender_fail_txn(s, rc, err);
 	console_say(c, TONE_GREEN, "transaction committed");
 	sender_close(c);
 	return 0;
@@ -236,6 +356,8 @@ int sender_abort(struct console *c, struct err *err)
 {
 	int rc = producer_abort(c->sender.producer, err);
 
+	if (rc < 0 && sender_txn_has_timed_out(&c->sender, err))
+		rc = 0;
 	sender_close(c);
 	if (rc < 0 && rc != E_EXISTS)
 		return err_add(err, rc, "the transaction is left to time out");

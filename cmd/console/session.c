@@ -151,23 +151,47 @@ void session_load_history(struct console *c)
 					c->topic ? c->topic : HISTORY_WITHOUT_TOPIC));
 }
 
-int session_use_topic(struct console *c, const char *topic, int64_t tail, struct err *err)
+static struct visit *session_visit(struct console *c, const char *topic)
+{
+	for (struct visit *v = c->visits; v; v = v->next)
+		if (strcmp(v->topic, topic) == 0)
+			return v;
+
+	const struct visit visit = {.next = c->visits,
+				    .topic = arena_strdup(&c->run->arena, topic)};
+
+	c->visits = arena_memdup(&c->run->arena, &visit, sizeof(visit));
+	return c->visits;
+}
+
+int session_use_topic(struct console *c, const char *topic, bool shows_past, struct err *err)
 {
 	int rc = session_find_topic(c, topic, err);
 	bool is_new = rc == 1;
 
 	if (rc < 0)
 		return rc;
+
+	struct visit *visit = session_visit(c, topic);
+
+	rc = topic_format_switch(c, visit, err);
+	if (rc < 0)
+		return rc;
 	/* The producer would go on refreshing the metadata of the former topic. */
 	if (c->sender.txn == SENDER_TXN_NONE)
 		sender_close(c);
-	c->topic = arena_strdup(&c->run->arena, topic);
-	c->has_schema[SERDE_KEY] = c->has_schema[SERDE_VALUE] = false;
+	c->visit = visit;
+	c->topic = visit->topic;
+	c->sender.partition = -1;
+	c->format = (struct topic_format){0};
+	topic_format_look_up(c);
 	session_load_history(c);
 	rc = receiver_open(c, NULL, err);
 	if (rc < 0 || is_new)
 		return rc;
-	return receiver_tail(c, tail, err);
+	if (shows_past && c->args->from_beginning)
+		return receiver_seek(c, (struct place){.kind = PLACE_BEGINNING}, err);
+	return receiver_tail(c, shows_past ? c->args->tail : 0, err);
 }
 
 int session_use_group(struct console *c, const char *group, struct err *err)

@@ -4,6 +4,7 @@
 # shellcheck disable=SC2154,SC1003,SC2016  # support_dir is of env.sh; typed lines are literal
 load common
 load terminal
+load console
 
 setup_file()
 {
@@ -14,73 +15,6 @@ setup_file()
 teardown_file()
 {
 	suite_stop
-}
-
-setup()
-{
-	improvement
-	fresh_name
-	export XDG_STATE_HOME=$PWD/state XDG_CONFIG_HOME=$PWD/config INPUTRC=/dev/null
-	unset TMUX VISUAL
-	k topics create "$T" --partitions 1 --wait
-	"$KAVKA_BIN" profile add other -b 127.0.0.1:1 --use
-	"$KAVKA_BIN" profile add dev -b "$BROKER"
-	P=dev/$T
-}
-
-teardown()
-{
-	terminal kill-server 2>/dev/null || true
-	[ -z "${registry_pid:-}" ] || kill "$registry_pid"
-}
-
-k()
-{
-	timeout 120 "$KAVKA_BIN" "$@" -b "$BROKER"
-}
-
-# With the scrollback, and without the records' times or the warnings of a slow machine.
-screen()
-{
-	terminal capture-pane -pJ -S - | sed -E -e 's/ *$//' -e '/^$/d' \
-		-e 's/^([0-9]+@[0-9]+) [0-9:]{8}/\1/' -e '/^(kavka: warning: |still sending)/d'
-}
-
-launch()
-{
-	terminal set -g history-limit 50000 ';' \
-		new-session -d -x 80 -y 24 'PS1="$ " exec bash --norc'
-	sees_like '$'
-	text "$(printf '%q ' "$KAVKA_BIN" console --profile dev "$@")"
-	keys Enter
-}
-
-console()
-{
-	launch "$T" "$@"
-	sees_like "*$P*>"
-}
-
-# enter LINE [OUTPUT [END]]: types LINE on a cleared screen, and waits for these patterns.
-enter()
-{
-	keys C-u C-l
-	wait_for 60 is_cleared
-	text "$1"
-	keys Enter
-	sees_like "*"$'\n'"*${2:-}*${3:->}"
-}
-
-is_cleared()
-{
-	terminal clear-history
-	[[ $(screen) == dev*'>' && $(screen) != *$'\n'* ]] || { keys C-l && false; }
-}
-
-pastes()
-{
-	terminal set-buffer "$1"
-	terminal paste-buffer -p
 }
 
 @test "console: without a terminal it names producer and consumer" {
@@ -329,6 +263,7 @@ is_accounted_for()
 @test "console: records with a schema are decoded, and not answered with plain JSON" {
 	REGISTRY=127.0.0.1:$("$support_dir/free-ports" 1)
 	"$KAVKA_BIN" registry serve -b "$BROKER" --listen "$REGISTRY" >registry.log 2>&1 3>&- &
+	# shellcheck disable=SC2034  # for teardown
 	registry_pid=$!
 	echo '{"type":"record","name":"A","fields":[{"name":"n","type":"int"}]}' >a.avsc
 	wait_for 60 curl -sf "http://$REGISTRY/subjects"
@@ -344,7 +279,7 @@ is_accounted_for()
 	enter '{"n":4}' 'have a schema' '}'
 	enter '\format json'
 	enter "\\topic $T" valueSchemaId
-	enter '{"n":2}' 'have a schema' '}'
+	sees_like '* (avro)>'
 	enter '\format --value-format registry'
 	enter '{"n": 2}' '0@1 {"n":2}'
 	enter '\registry subjects' "$T-value"

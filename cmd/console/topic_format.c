@@ -1,0 +1,179 @@
+/* How the console serializes keys and values. Each of the two follows the first rule that applies:
+ *
+ *	the user gave a format				that format
+ *	a subject exists, but only plain data was read	plain text, with a warning
+ *	a subject exists				its latest schema
+ *	data with a schema id was read			refused
+ *	otherwise					plain text */
+#include "cmd/console/console_int.h"
+
+#include "schema/config.h"
+#include "schema/schemas.h"
+
+#include <string.h>
+
+/* Shorter than the default, because a lookup also delays those who use no schemas. */
+#define LOOKUP_TIMEOUT_MS 5000
+
+static const char *const part_names[] = {[SERDE_KEY] = "key", [SERDE_VALUE] = "value"};
+
+/* ---- Given formats ------------------------------------------------------------------------ */
+
+/* A schema belongs to one topic, and so does the permission to send plain text. */
+static bool is_topic_specific(const char *format, const char *schema)
+{
+	return schema || (format && word_in("string json", format, strlen(format)));
+}
+
+/* `carried`, with its topic-specific settings replaced by those of `own`. */
+static struct registry_args formats_merge(struct registry_args carried,
+					  const struct registry_args *own)
+{
+	if (is_topic_specific(carried.key_format, carried.key_schema) ||
+	    is_topic_specific(own->key_format, own->key_schema)) {
+		carried.key_format = own->key_format;
+		carried.key_schema = own->key_schema;
+		carried.key_message = own->key_message;
+	}
+	if (is_topic_specific(carried.value_format, carried.value_schema) ||
+	    is_topic_specific(own->value_format, own->value_schema)) {
+		carried.value_format = own->value_format;
+		carried.value_schema = own->value_schema;
+		carried.value_message = own->value_message;
+	}
+	carried.proto_paths = own->proto_paths;
+	return carried;
+}
+
+int topic_format_switch(struct console *c, const struct visit *to, struct err *err)
+{
+	struct console_args args = c->display->args;
+
+	/* What was given before any topic was selected is for the first. */
+	if (!c->visit || c->visit == to)
+		return 0;
+	c->visit->formats = args.registry;
+	args.registry = formats_merge(args.registry, &to->formats);
+	return display_configure(c, &args, err);
+}
+
+struct registry_args topic_format_defaults(const struct console *c)
+{
+	if (!c->visit || !c->visit->next)
+		return c->args->registry;
+	return formats_merge(c->args->registry, &(struct registry_args){0});
+}
+
+const char *topic_format_given(const struct console *c, enum serde_part part)
+{
+	const char *format = serde_format(&c->display->args.registry, part);
+
+	return str_is(str_of(format), SERDE_AUTO) ? NULL : format;
+}
+
+/* ---- Learned formats ---------------------------------------------------------------------- */
+
+static int subject_look_up(struct console *c, struct schemas *schemas, enum serde_part part,
+			   struct err *err)
+{
+	static const char *const formats[] = {[SCHEMA_AVRO] = "avro",
+					      [SCHEMA_JSON] = "json-schema",
+					      [SCHEMA_PROTOBUF] = "protobuf"};
+	const char *subject = arena_printf(&c->scratch, "%s-%s", c->topic, part_names[part]);
+	const struct schema *schema;
+
+	if (topic_format_given(c, part))
+		return 0;
+
+	int rc = schemas_by_subject(schemas, subject, "latest", &schema, err);
+
+	if (rc < 0 && rc != E_NOT_FOUND)
+		return err_add(err, rc, "subject %s", subject);
+	c->format.parts[part].of_subject = rc == 0 ? formats[schema->kind] : NULL;
+	return 0;
+}
+
+void topic_format_look_up(struct console *c)
+{
+	const struct registry_env env = registry_env_of(&c->args->cluster);
+	struct registry_args args = c->display->args.registry;
+	struct schemas *schemas = NULL;
+	struct http_config config;
+	struct err err = {0};
+
+	if (!c->topic || args.ignores_registry ||
+	    !config_names_registry(&args, &env, NULL, &c->scratch)) {
+		c->format.parts[SERDE_KEY].of_subject = NULL;
+		c->format.parts[SERDE_VALUE].of_subject = NULL;
+		return;
+	}
+	if (args.timeout_ms == 0)
+		args.timeout_ms = LOOKUP_TIMEOUT_MS;
+
+	int rc = config_read(&config, &args, &env, NULL, &c->scratch, &err);
+
+	if (rc == 0)
+		rc = schemas_new(&schemas, &config, &err);
+	if (rc == 0)
+		rc = subject_look_up(c, schemas, SERDE_VALUE, &err);
+	if (rc == 0)
+		rc = subject_look_up(c, schemas, SERDE_KEY, &err);
+	if (rc < 0)
+		console_say(c, TONE_YELLOW, "cannot tell whether the topic has a schema: %s",
+			    err_message(&err));
+	schemas_free(schemas);
+}
+
+void topic_format_observe(struct console *c, const struct record *record)
+{
+	const struct serde *serde = c->display->decoding.formatter.serde;
+
+	for (enum serde_part part = SERDE_KEY; part <= SERDE_VALUE; part++) {
+		struct slice bytes = part == SERDE_KEY ? record->key : record->value;
+
+		if (schema_has_frame(bytes) || serde_has_schema_id(serde, part, record))
+			c->format.parts[part].has_schema = true;
+		else if (bytes.len > 0)
+			c->format.parts[part].has_plain = true;
+	}
+}
+
+const char *topic_format_of(const struct console *c, enum serde_part part)
+{
+	const struct part_format *p = &c->format.parts[part];
+	const char *given = topic_format_given(c, part);
+
+	if (given)
+		return given;
+	return p->has_plain && !p->has_schema ? NULL : p->of_subject;
+}
+
+int topic_format_choose(struct console *c, enum serde_part part, const char **format,
+			struct err *err)
+{
+	struct part_format *p = &c->format.parts[part];
+	const char *name = part_names[part];
+
+	/* The subject may be newer than the last lookup, or the registry may be back. */
+	if (!topic_format_of(c, part) && (p->has_schema || !c->format.is_rechecked)) {
+		c->format.is_rechecked = true;
+		topic_format_look_up(c);
+	}
+	*format = topic_format_of(c, part);
+	if (*format)
+		return 0;
+	/* Decoded records look like plain JSON, which the topic's consumers could not read. */
+	if (p->has_schema)
+		return err_set(err, E_INVALID,
+			       "the topic's %ss have a schema: use \\format --%s-format registry "
+			       "(or string, for plain text)",
+			       name, name);
+	if (p->of_subject && !p->has_warned) {
+		p->has_warned = true;
+		console_say(c, TONE_YELLOW,
+			    "sending plain text like the topic's %ss, although subject %s-%s has a "
+			    "schema (\\format --%s-format registry uses it)",
+			    name, c->topic, name, name);
+	}
+	return 0;
+}
