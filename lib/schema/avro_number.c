@@ -253,3 +253,18 @@ enum avro_decimal_string avro_decimal_classify(const struct avro_type *t, struct
 		return AVRO_DECIMAL_AMBIGUOUS;
 	return AVRO_DECIMAL_BINARY;
 }
+
+bool avro_decimal_is_placeholder(const struct avro_type *t, struct str bytes, bool is_unwrapped)
+{
+	static const char *const words[] = {"", "n/a", "#n/a", "nan", "nil", "none", "null", "tbd"};
+	const size_t len = bytes.len;
+
+	if (!t->is_decimal)
+		return false;
+	for (size_t i = 0; i < ARRAY_LEN(words); i++)
+		if (len == strlen(words[i]) &&
+		    strncasecmp(bytes.data, words[i], len) == 0)
+			return true;
+	return is_unwrapped &&
+	       (text_is_printable(bytes) || text_skip(&bytes, "-?. ", SIZE_MAX) == len);
+}

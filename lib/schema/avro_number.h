@@ -51,4 +51,8 @@ enum avro_decimal_string {
 
 enum avro_decimal_string avro_decimal_classify(const struct avro_type *t, struct str bytes);
 
+/* Whether a decimal's string probably stands for a missing number, like "N/A". Printable bytes are
+ * common, so other text counts only with `is_unwrapped`: in a union, without its branch's name. */
+bool avro_decimal_is_placeholder(const struct avro_type *t, struct str bytes, bool is_unwrapped);
+
 #endif

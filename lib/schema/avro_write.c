@@ -32,6 +32,7 @@ struct writer {
 	struct arena arena;
 	struct map trials; /* struct trial */
 	enum avro_decimals decimals;
+	const struct json_node *unwrapped; /* the last value of a union that named no branch */
 	uint64_t defaults_left;
 	unsigned depth;
 	bool is_lossless;  /* a float or double must not be rounded */
@@ -265,15 +266,27 @@ static void warn_ambiguous_decimal(struct writer *w, struct str text)
 		 write_printable(w, text));
 }
 
+static void warn_placeholder_decimal(struct writer *w, struct str text)
+{
+	static _Thread_local bool has_warned;
+
+	if (has_warned)
+		return;
+	has_warned = true;
+	say_warn("the string \"%.40s\" is stored as the bytes of a decimal, which readers take for "
+		 "a number: write a number or null (--decimal-bytes silences this warning)",
+		 write_printable(w, text));
+}
+
 static int blob_check(struct writer *w, const struct avro_type *t, const struct json_node *json,
 		      struct str bytes)
 {
-	enum avro_decimal_string kind = AVRO_DECIMAL_BINARY;
-
 	/* Not in a dry run, where a refusal would send the value to another branch. */
-	if (w->out && w->decimals != AVRO_DECIMALS_BYTES && !w->is_default &&
-	    !json->has_escaped_alnum)
-		kind = avro_decimal_classify(t, bytes);
+	bool is_checked = w->out && w->decimals != AVRO_DECIMALS_BYTES && !w->is_default &&
+			  !json->has_escaped_alnum;
+	enum avro_decimal_string kind =
+		is_checked ? avro_decimal_classify(t, bytes) : AVRO_DECIMAL_BINARY;
+
 	if (kind == AVRO_DECIMAL_TEXT && w->decimals == AVRO_DECIMALS_CHECKED)
 		return err_set(w->err, E_MALFORMED,
 			       "the string \"%.40s\" would be stored as the bytes of a decimal: "
@@ -287,6 +300,8 @@ static int blob_check(struct writer *w, const struct avro_type *t, const struct 
 			       t->count, t->name, bytes.len);
 	if (kind != AVRO_DECIMAL_BINARY)
 		warn_ambiguous_decimal(w, json->text);
+	else if (is_checked && avro_decimal_is_placeholder(t, bytes, json == w->unwrapped))
+		warn_placeholder_decimal(w, json->text);
 	return 0;
 }
 
@@ -634,6 +649,7 @@ static int write_choice(struct writer *w, const struct avro_type *t, const struc
 			       "%.40s would be rounded as a %s: write {\"%s\":...} to allow that",
 			       json->text.data, branch->name, branch->name);
 	write_long(w, (int64_t)choice.branch);
+	w->unwrapped = choice.is_named ? NULL : json;
 	return write_value(w, branch, choice.is_named ? json->first : json);
 }
 
