@@ -24,7 +24,7 @@ struct local_schema {
 	struct decoded_shape shape;
 	struct avro_schema *avro;
 	struct protobuf_schema *protobuf;
-	struct json_schema *json_schema; /* NULL unless it validates */
+	struct json_schema *json_schema; /* may be NULL unless it validates */
 	bool is_message_ambiguous;       /* the first of several, and not yet reported */
 };
 
@@ -89,10 +89,16 @@ static int local_schema_load(struct local_schema *s, struct err *err)
 		return rc;
 	}
 	rc = json_tree_parse(&s->arena, str_of(text), JSON_SYNTAX_STRICT, &s->root.json, err);
-	if (rc < 0 || !s->options.validates)
+	if (rc < 0)
 		return rc;
 	s->json_schema = json_schema_new();
-	return json_schema_add(s->json_schema, NULL, text, err);
+	if (s->options.validates)
+		return json_schema_add(s->json_schema, NULL, text, err);
+	if (json_schema_add(s->json_schema, NULL, text, &(struct err){0}) < 0) {
+		json_schema_free(s->json_schema);
+		s->json_schema = NULL;
+	}
+	return 0;
 }
 
 int local_schema_new(struct local_schema **out, const struct local_schema_options *options,
@@ -126,6 +132,11 @@ struct serde_root local_schema_root(const struct local_schema *s)
 	return s->root;
 }
 
+const struct json_schema *local_schema_json(const struct local_schema *s)
+{
+	return s->json_schema;
+}
+
 /* ---- Encoding and decoding ---------------------------------------------------------------- */
 
 int local_schema_encode(const struct local_schema *s, struct str json, struct out *bytes,
@@ -139,7 +150,7 @@ int local_schema_encode(const struct local_schema *s, struct str json, struct ou
 		return protobuf_write_unframed(s->protobuf, s->root.protobuf, json, bytes, err);
 	out_bytes(bytes, json.data, json.len);
 	rc = json_check(json, err);
-	if (rc == 0 && s->json_schema)
+	if (rc == 0 && s->options.validates)
 		rc = json_validate(s->json_schema, json, err);
 	return rc;
 }

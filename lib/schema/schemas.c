@@ -37,7 +37,7 @@ struct answer {
 struct schemas {
 	struct http_session *http;
 	struct map answers;
-	bool is_in_context; /* the URL names one */
+	bool is_in_context;                                    /* the URL names one */
 	void (*added)(void *ctx, const struct schema *schema); /* may be NULL */
 	void *added_ctx;
 };
@@ -442,15 +442,17 @@ static bool lookup_left_context(const struct schemas *r, const char *subject,
 	return !r->is_in_context && subject_context_len(found) > 0 && strcmp(found, subject) != 0;
 }
 
+enum text_use { TEXT_DRAFT, TEXT_LOOK_UP, TEXT_REGISTER };
+
 static int schemas_by_text(struct schemas *r, const char *subject, enum schema_kind kind,
-			   const char *text, const json_t *references, bool may_register,
+			   const char *text, const json_t *references, enum text_use use,
 			   const struct schema **out, struct err *err)
 {
 	struct answer *a;
 	json_t *body, *json;
-	bool is_new;
+	bool may_register = use == TEXT_REGISTER, is_new;
 	char *key;
-	int rc;
+	int rc = 0;
 
 	if (!utf8_is_valid(str_of(subject)))
 		return err_set(err, E_INVALID, "the subject is not valid UTF-8");
@@ -464,7 +466,10 @@ static int schemas_by_text(struct schemas *r, const char *subject, enum schema_k
 		return answer_give(a, out, err);
 	}
 	body = register_body(kind, text, references);
-	rc = register_post(r, subject, "", body, &json, err);
+	if (use == TEXT_DRAFT)
+		json = json_object();
+	else
+		rc = register_post(r, subject, "", body, &json, err);
 	if (rc == 0 && may_register && lookup_left_context(r, subject, json)) {
 		json_decref(json);
 		rc = E_NOT_FOUND;
@@ -504,13 +509,19 @@ int schemas_register(struct schemas *r, const char *subject, enum schema_kind ki
 		     const char *text, const json_t *references, const struct schema **out,
 		     struct err *err)
 {
-	return schemas_by_text(r, subject, kind, text, references, true, out, err);
+	return schemas_by_text(r, subject, kind, text, references, TEXT_REGISTER, out, err);
 }
 
 int schemas_look_up(struct schemas *r, const char *subject, enum schema_kind kind, const char *text,
 		    const json_t *references, const struct schema **out, struct err *err)
 {
-	return schemas_by_text(r, subject, kind, text, references, false, out, err);
+	return schemas_by_text(r, subject, kind, text, references, TEXT_LOOK_UP, out, err);
+}
+
+int schemas_draft(struct schemas *r, const char *subject, enum schema_kind kind, const char *text,
+		  const json_t *references, const struct schema **out, struct err *err)
+{
+	return schemas_by_text(r, subject, kind, text, references, TEXT_DRAFT, out, err);
 }
 
 int schemas_version_of(struct schemas *r, const struct schema *schema)

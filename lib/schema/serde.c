@@ -68,6 +68,7 @@ struct part {
 	struct map reported_rules; /* of struct map_node, by name */
 	struct map origins;        /* of struct found_origin, by "TOPIC FINGERPRINT" */
 	bool has_reported_error, has_reported_origin, has_reported_rounding;
+	bool warns_of_violation; /* of a JSON Schema; until it has done so, or cannot check */
 	struct last_frame last_frame;
 	/* of the last call */
 	const struct str *fields; /* NULL: all */
@@ -83,7 +84,7 @@ struct serde {
 	enum protobuf_style mapping; /* the variant of PROTOBUF_MAPPING that is shown */
 	enum avro_decimals decimals;
 	enum outage_policy outage_policy;
-	bool is_plain, is_readable, raw_on_error, validates, is_confluent;
+	bool is_plain, is_readable, raw_on_error, validates, is_confluent, is_dry;
 	struct schemas *schemas; /* NULL: no format needs them, or auto has no registry */
 	void (*note)(void *ctx, const char *text);
 	void *note_ctx;
@@ -239,6 +240,7 @@ static int part_init(struct serde *s, struct part *p, const char *format, int64_
 		return err_set(err, E_USAGE, "%s.schema.id: '%s' is not a schema id", p->word,
 			       property_id);
 	p->subject = subject;
+	p->warns_of_violation = !s->validates && !s->is_confluent;
 	if (!p->has_format && schema)
 		return err_set(err, E_USAGE,
 			       "--%s-schema needs --%s-format unless it is a .proto or .avsc file",
@@ -427,6 +429,7 @@ int serde_new(struct serde **out, const struct registry_args *args, const struct
 	s->raw_on_error = args->raw_on_error;
 	s->validates = args->validates;
 	s->is_confluent = args->is_confluent;
+	s->is_dry = args->is_dry;
 	if (s->is_readable)
 		s->mapping = PROTOBUF_READABLE;
 	if (s->is_plain || s->is_readable)
@@ -621,6 +624,9 @@ static int part_find_schema(struct serde *s, struct part *p, struct str topic, c
 	if (rc == 0 && p->schema_text && s->schema_use == SCHEMA_LOOK_UP)
 		rc = schemas_look_up(s->schemas, (const char *)subject.data, p->kind,
 				     p->schema_text, p->references, out, err);
+	else if (rc == 0 && p->schema_text && s->schema_use == SCHEMA_REGISTER && s->is_dry)
+		rc = schemas_draft(s->schemas, (const char *)subject.data, p->kind, p->schema_text,
+				   p->references, out, err);
 	else if (rc == 0 && p->schema_text && s->schema_use == SCHEMA_REGISTER)
 		rc = schemas_register(s->schemas, (const char *)subject.data, p->kind,
 				      p->schema_text, p->references, out, err);
@@ -792,10 +798,37 @@ int serde_root(struct serde *s, enum serde_part part, struct str topic, struct s
 	return rc < 0 ? err_add(err, rc, "%s", p->word) : 0;
 }
 
+bool serde_has_subject(struct serde *s, enum serde_part part, struct str topic)
+{
+	const struct schema *latest;
+	const char *subject;
+
+	if (!s || !s->schemas)
+		return false;
+	subject = arena_printf(&s->arena, "%.*s-%s", STR(topic), s->parts[part].word);
+	return schemas_by_subject(s->schemas, subject, "latest", &latest, NULL) == 0;
+}
+
 /* ---- Encoding ----------------------------------------------------------------------------- */
 
 /* Rounding a float or double is the only loss that the writers do not always refuse. */
 enum rounding { ROUNDING_ALLOWED, ROUNDING_REFUSED };
+
+/* `schema` may be NULL. */
+static void part_report_violation(struct part *p, const struct json_schema *schema, struct str text)
+{
+	if (!schema || !p->warns_of_violation)
+		return;
+
+	struct err why = {0};
+	int rc = json_validate(schema, text, &why);
+
+	if (rc < 0)
+		p->warns_of_violation = false;
+	if (rc == E_MALFORMED)
+		say_warn("a %s does not satisfy its JSON Schema: %s (--validate refuses such %ss)",
+			 p->word, err_message(&why), p->word);
+}
 
 static int framed_write(struct serde *s, struct part *p, const struct schema *schema,
 			enum rounding rounding, struct str text, struct err *err)
@@ -811,6 +844,8 @@ static int framed_write(struct serde *s, struct part *p, const struct schema *sc
 		rc = schemas_protobuf(s->schemas, schema, &protobuf, err);
 	else if (s->validates)
 		rc = schemas_json(s->schemas, schema, &json_schema, err);
+	else if (p->warns_of_violation)
+		p->warns_of_violation = schemas_json(s->schemas, schema, &json_schema, NULL) == 0;
 	if (rc < 0)
 		return err_add(err, rc, "schema %d", schema->id);
 	part_report_rule(s, p, schema->write_rule, "nothing is encrypted, transformed or checked");
@@ -827,8 +862,10 @@ static int framed_write(struct serde *s, struct part *p, const struct schema *sc
 		return protobuf_write(protobuf, p->style, p->message, text, &p->bytes, err);
 	out_bytes(&p->bytes, text.data, text.len);
 	rc = json_check(text, err);
-	if (rc == 0 && json_schema)
+	if (rc == 0 && s->validates)
 		rc = json_validate(json_schema, text, err);
+	else if (rc == 0)
+		part_report_violation(p, json_schema, text);
 	return rc;
 }
 
@@ -973,6 +1010,8 @@ int serde_encode_from(struct serde *s, enum serde_part part, struct str topic,
 		rc = err_set(err, E_TOO_LARGE, "is too large");
 	if (rc < 0)
 		return err_add(err, rc, "%s", p->word);
+	if (p->local)
+		part_report_violation(p, local_schema_json(p->local), text);
 	/* Source: AbstractKafkaAvroSerializer.serializeImpl() gives no bytes for a null datum. */
 	if (s->is_confluent && p->kind == SCHEMA_AVRO && text_is_null(text))
 		return 0;

@@ -82,8 +82,9 @@ struct registry_args {
 	struct proto_paths proto_paths;
 	bool ignores_registry; /* wherever it is configured */
 	bool is_writing;
+	bool is_dry; /* nothing is registered, so encoding only checks a text */
 	bool decimal_bytes;
-	bool validates;    /* against a JSON Schema; the other formats always do */
+	bool validates;    /* violating a JSON Schema is an error instead of a warning */
 	bool is_plain;     /* for CSV: AVRO_STYLE_PLAIN, and Protobuf as protobuf-json */
 	bool is_readable;  /* AVRO_STYLE_READABLE and PROTOBUF_READABLE */
 	bool raw_on_error; /* undecodable data is returned as stored */
@@ -184,6 +185,9 @@ struct serde_root {
  * from its references stay undefined. Errors as serde_encode(). */
 MUST_USE int serde_root(struct serde *s, enum serde_part part, struct str topic,
 			struct serde_root *out, struct err *err);
+
+/* Is the topic known to have a subject for this part? False for NULL, and without a registry. */
+bool serde_has_subject(struct serde *s, enum serde_part part, struct str topic);
 
 /* Would a header with this key contradict the schema id that serde_encode() puts in front of the
  * part? Readers prefer such a header, and then take the id for payload. */
