@@ -29,7 +29,7 @@ static void lines_text(const struct delivery *d, const uint64_t *tags, uint32_t 
 	bool is_one = count - *at == 1;
 
 	if (!d->files)
-		out_text(out, is_one ? "line " : "lines ");
+		out_printf(out, "%s%s ", d->unit, is_one ? "" : "s");
 	for (unsigned runs = 0; *at < count && runs < DELIVERY_RUNS_MAX; runs++) {
 		uint64_t first = tags[(*at)++], last = first;
 
@@ -174,7 +174,8 @@ void delivery_refused(struct delivery *d, const struct line_record *r, int64_t l
 		print_error("%s: %s: %s\n", d->run->name, d->files->items[line - 1],
 			    err_message(err));
 	else
-		print_error("%s: line %" PRId64 ": %s\n", d->run->name, line, err_message(err));
+		print_error("%s: %s %" PRId64 ": %s\n", d->run->name, d->unit, line,
+			    err_message(err));
 	prompt_show(d->prompt);
 }
 

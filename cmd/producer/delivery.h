@@ -16,6 +16,7 @@ struct delivery {
 	const struct run *run;
 	struct str topic;             /* null: the lines name their own */
 	const struct opt_list *files; /* records are files: their names */
+	const char *unit;             /* otherwise: see struct record_maker */
 	bool verbose, json;
 	bool in_txn;           /* one failure ends all: it is told, the others are not */
 	bool silent;           /* a failed record is reported as the run's error instead */

@@ -3,14 +3,11 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/rng.h"
-#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#define RATE_MIN 0.001
-#define RATE_MAX 1e9
 /* The loop runs after this many records, so that batches leave and timers fire. */
 #define RECORDS_PER_TURN 256
 /* After a stall, at most this much of the backlog is sent at full speed. */
@@ -31,17 +28,6 @@ static int generating_add(struct generator **out, const char *option, const char
 	if (!has_key && generator_uses_key(*out))
 		return err_set(err, E_USAGE, "--%s: {{key}} stands for the text that --key gives",
 			       option);
-	return 0;
-}
-
-static int generating_rate(struct generating *g, const char *text, struct err *err)
-{
-	char *end;
-
-	g->rate = strtod(text, &end);
-	if (*end || !(g->rate >= RATE_MIN && g->rate <= RATE_MAX))
-		return err_set(err, E_USAGE,
-			       "--rate %s: expected records per second, such as 100 or 0.5", text);
 	return 0;
 }
 
@@ -71,7 +57,7 @@ int generating_init(struct producing *p, struct err *err)
 		rc = generating_add(&g->headers[i], "header",
 				    (const char *)p->maker.headers[i].value.data, has_key, &seeds,
 				    now_ms, err);
-	return rc == 0 && args->rate ? generating_rate(g, args->rate, err) : rc;
+	return rc;
 }
 
 void generating_fini(struct generating *g)
@@ -107,26 +93,9 @@ static int generating_send(struct producing *p, struct err *err)
 	return rc < 0 ? rc : producing_send(p, &record, err);
 }
 
-/* Waits until the next record is due at *due_us, and schedules the one after it. 0 or
- * E_INTERRUPTED. */
-static int generating_pace(struct producing *p, double *due_us)
-{
-	double now_us = (double)clock_mono_us();
-	int rc = 0;
-
-	if (*due_us > now_us) {
-		print_flush();
-		progress_at(&p->delivery.progress, p->maker.line_number);
-		rc = client_sleep(p->connection.client, (int64_t)((*due_us - now_us) / 1000) + 1);
-	}
-	*due_us = MAX(*due_us, now_us - BACKLOG_US_MAX) + 1e6 / p->generating.rate;
-	return rc;
-}
-
 int generating_run(struct producing *p, struct err *err)
 {
 	const struct generating *g = &p->generating;
-	double due_us = (double)clock_mono_us();
 	int rc = 0;
 
 	if (!opt_given(p->run, "seed") && isatty(STDERR_FILENO))
@@ -139,8 +108,11 @@ int generating_run(struct producing *p, struct err *err)
 		}
 		if (signals_came())
 			return E_INTERRUPTED;
-		if (g->rate > 0)
-			rc = generating_pace(p, &due_us);
+		/* Before the record is generated, since it may contain the time. */
+		if (p->args->rate) {
+			progress_at(&p->delivery.progress, i);
+			rc = producing_pace(p, BACKLOG_US_MAX);
+		}
 		if (rc == 0)
 			rc = generating_send(p, err);
 	}

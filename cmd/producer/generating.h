@@ -12,7 +12,6 @@ struct generating {
 	size_t header_count;
 	int64_t seed;
 	int64_t count; /* 0: until a signal */
-	double rate;   /* records per second; 0: unlimited */
 };
 
 /* After record_maker_init(); does nothing without --generate. 0 or E_USAGE. */

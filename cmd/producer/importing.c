@@ -1,6 +1,7 @@
-/* --input csv: rows of standard input become records. */
+/* --input csv and json-array: the rows or elements of standard input become records. */
 #include "cmd/producer/producing.h"
 
+#include "format/array_reader.h"
 #include "format/csv_record.h"
 
 #include <inttypes.h>
@@ -99,8 +100,47 @@ int importing_run(struct producing *p, struct err *err)
 		rc = importing_rows(p, &im, err);
 	if (rc == 0 && !im.records.has_records)
 		output_note(p->run, "the input has no data rows");
-	p->has_unsent_csv = csv_reader_has_input(&im.reader);
+	p->has_unparsed = csv_reader_has_input(&im.reader);
 	csv_records_fini(&im.records);
 	csv_reader_fini(&im.reader);
+	return rc;
+}
+
+static int importing_elements(struct producing *p, struct array_reader *reader, struct err *err)
+{
+	for (;;) {
+		struct line_record record;
+		struct str text;
+		int rc = array_reader_next(reader, &text, err);
+
+		p->done_line = p->maker.line_number;
+		if (rc == 0)
+			return 0;
+		if (rc > 0) {
+			rc = record_maker_whole(&p->maker, text, &record, err);
+			if (rc == 0)
+				rc = producing_send(p, &record, err);
+		} else if (rc == E_AGAIN) {
+			rc = typing_block(p, &text, err);
+			if (rc >= 0)
+				array_reader_feed(reader, text);
+		} else {
+			p->maker.line_number++;
+			rc = record_maker_locate(&p->maker, rc, err);
+		}
+		if (rc < 0)
+			return rc;
+	}
+}
+
+int importing_run_arrays(struct producing *p, struct err *err)
+{
+	struct array_reader reader;
+	int rc;
+
+	array_reader_init(&reader, p->lines.line_bytes_max);
+	rc = importing_elements(p, &reader, err);
+	p->has_unparsed = reader.block.len > 0 || reader.state == ARRAY_IN_ELEMENT;
+	array_reader_fini(&reader);
 	return rc;
 }

@@ -6,6 +6,8 @@
 #include "cmd/producer/producing.h"
 #include "cmd/producer/report.h"
 
+#define DRY_RUN_REGISTRY_TIMEOUT_MS 3000
+
 static int producer_run(struct run *run, void *args);
 
 #define AT(field) offsetof(struct producer_args, field)
@@ -87,6 +89,12 @@ static const struct opt producer_opts[] = {
 	 .summary = "The separator between key and value",
 	 .help = "Split each line into key and value at this delimiter (\\t is a tab); short for "
 		 "the properties parse.key and key.separator."},
+	{"key-field", OPT_STRING, AT(key_field), .arg = "path", .flags = OPT_OWN,
+	 .help = "Take the key from this field of the JSON value, such as id or customer.id."},
+	{"record-delimiter", OPT_STRING, AT(record_delimiter), .arg = "text", .brief = 'D',
+	 .flags = OPT_OWN,
+	 .help = "End each record at this text instead of at a line break; \\0 is NUL, and \\n, "
+		 "\\r, \\t, \\\\ and \\xHH are as in C."},
 	{"header", OPT_LIST, AT(headers), .arg = "name=value", .brief = 'H', .flags = OPT_OWN,
 	 .help = "A header to add to every record; may be repeated."},
 	{"partition", OPT_INT, AT(partition), .arg = "partition", .brief = 'p', .min = 0,
@@ -99,10 +107,10 @@ static const struct opt producer_opts[] = {
 		 "send time."},
 	{"input", OPT_STRING, AT(input), .arg = "format", .complete = COMPLETE_WORDS,
 	 .words = INPUT_WORDS, .flags = OPT_OWN,
-	 .summary = "text, json, csv, hex, base64 or file",
+	 .summary = "text, json, json-array, csv, hex, base64 or file",
 	 .help = "The format of standard input: lines of text, or of JSON, hex or base64 as the "
-		 "consumer prints them; csv makes a JSON object of each row; file sends all input "
-		 "unchanged as one record."},
+		 "consumer prints them; json-array sends each element of an array; csv makes a "
+		 "JSON object of each row; file sends all input unchanged as one record."},
 	{"key-column", OPT_STRING, AT(key_column), .arg = "name", .flags = OPT_OWN,
 	 .help = "Send this CSV column as the key instead of as a field of the value."},
 	{"keep-key-column", OPT_FLAG, AT(keeps_key_column), .flags = OPT_OWN,
@@ -130,14 +138,15 @@ static const struct opt producer_opts[] = {
 	{"count", OPT_INT, AT(count), .arg = "count", .min = 1, .max = INT64_MAX, .flags = OPT_OWN,
 	 .needs = "generate",
 	 .help = "How many records to generate; defaults to one, or with --rate to no limit."},
-	{"rate", OPT_STRING, AT(rate), .arg = "records/s", .flags = OPT_OWN, .needs = "generate",
-	 .summary = "Generate this many records per second",
-	 .help = "Generate this many records per second, such as 100 or 0.5."},
+	{"rate", OPT_STRING, AT(rate), .arg = "records/s", .flags = OPT_OWN,
+	 .summary = "Send this many records per second",
+	 .help = "Send this many records per second, such as 100 or 0.5."},
 	{"seed", OPT_INT, AT(seed), .arg = "number", .min = INT64_MIN, .max = INT64_MAX,
 	 .flags = OPT_OWN, .needs = "generate",
 	 .help = "The seed of the generator: the same seed gives the same data."},
 	{"dry-run", OPT_FLAG, AT(is_dry_run), .flags = OPT_OWN,
-	 .help = "Print the records, before serialization, instead of sending them."},
+	 .help = "Print the records, before serialization, instead of sending them, and warn "
+		 "of those that their schema would refuse."},
 	{"file", OPT_LIST, AT(files), .arg = "file", .complete = COMPLETE_FILE, .brief = 'f',
 	 .flags = OPT_OWN,
 	 .summary = "Send this file as one record",
@@ -187,10 +196,10 @@ static const struct example producer_examples[] = {
 
 static const struct opt_group producer_opt_groups[] = {
 	{"Records",
-	 "topic value file key key-delimiter header partition timestamp tombstone null-marker "
-	 "input dry-run"},
+	 "topic value file key key-delimiter key-field header partition timestamp tombstone "
+	 "null-marker input record-delimiter rate dry-run"},
 	{"CSV input", CSV_INPUT_OPT_NAMES},
-	{"Test data", "generate count rate seed"},
+	{"Test data", "generate count seed"},
 	{"Serialization and schemas",
 	 "value-format key-format value-schema key-schema value-message key-message proto-path "
 	 "no-registry value-schema-id key-schema-id "
@@ -293,6 +302,10 @@ static int producer_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = generating_init(&p, &err);
 	p.args->registry.is_writing = true;
+	p.args->registry.is_dry = p.args->is_dry_run;
+	/* Only CSV cannot be printed without its schema. */
+	if (p.args->is_dry_run && p.maker.format != INPUT_CSV && !p.args->registry.timeout_ms)
+		p.args->registry.timeout_ms = DRY_RUN_REGISTRY_TIMEOUT_MS;
 	p.args->registry.is_plain = p.maker.format == INPUT_CSV;
 	if (rc == 0)
 		rc = serde_new(&p.maker.serde, &p.args->registry, &env, &reader_props, &err);

@@ -9,6 +9,7 @@
 
 #include "output/print.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,8 +18,10 @@
 
 /* What brokers allow at most, unless transaction.max.timeout.ms says otherwise. */
 #define TRANSACTION_TIMEOUT_MS 900000
-/* Generated records arrive at their --rate, not in bursts a second apart. */
-#define GENERATE_LINGER_MS 5
+/* Records arrive at their --rate, not in bursts a second apart. */
+#define PACED_LINGER_MS 5
+#define RATE_MIN 0.001
+#define RATE_MAX 1e9
 
 /* Readers that others wrote in Java are not here. */
 static int check_line_reader(const struct run *run, const char *name, struct err *err)
@@ -39,11 +42,17 @@ static bool input_is_csv(const struct producer_args *args)
 	return args->input && strcmp(args->input, "csv") == 0;
 }
 
+static bool input_is_array(const struct producer_args *args)
+{
+	return args->input && strcmp(args->input, "json-array") == 0;
+}
+
 /* Somebody who types is asked for the topic; lines of JSON may name their own. */
 static int check_topic(const struct run *run, const struct producer_args *args, struct err *err)
 {
 	bool may_ask = args->policy->prompts_for_topic && args->files.count == 0 &&
 		       args->values.count == 0 && !args->generate && !input_is_csv(args) &&
+		       !input_is_array(args) && !args->record_delimiter &&
 		       isatty(STDIN_FILENO) && (isatty(STDOUT_FILENO) || isatty(STDERR_FILENO));
 
 	if (may_ask || args->is_dry_run || (args->input && strcmp(args->input, "json") == 0))
@@ -78,8 +87,72 @@ static int check_partitioner(struct producer_args *args, struct err *err)
 		       name);
 }
 
+static int check_rate(struct producer_args *args, struct err *err)
+{
+	char *end;
+	double rate = strtod(args->rate, &end);
+
+	if (*end || !(rate >= RATE_MIN && rate <= RATE_MAX))
+		return err_set(err, E_USAGE,
+			       "--rate %s: expected records per second, such as 100 or 0.5",
+			       args->rate);
+	args->interval_us = 1e6 / rate;
+	return 0;
+}
+
+/* Consumes what follows a backslash, and returns its byte; -1 if it is invalid. */
+static int escape_parse(const char **text)
+{
+	static const char letters[] = "0nrt\\", bytes[] = "\0\n\r\t\\";
+	const char *s = *text, *letter = strchr(letters, s[0]);
+
+	if (s[0] == 'x' && isxdigit((uint8_t)s[1]) && isxdigit((uint8_t)s[2])) {
+		*text += strlen("xHH");
+		return (int)strtol((const char[]){s[1], s[2], '\0'}, NULL, 16);
+	}
+	/* \036 is octal for printf and decimal for kcat. */
+	if (!s[0] || !letter || (s[0] == '0' && isdigit((uint8_t)s[1])))
+		return -1;
+	(*text)++;
+	return bytes[letter - letters];
+}
+
+static int check_record_delimiter(struct run *run, struct producer_args *args, struct err *err)
+{
+	const char *text = args->record_delimiter;
+	char *bytes = arena_strdup(&run->arena, text);
+	size_t len = 0;
+
+	if (input_is_csv(args) || input_is_array(args) || str_is(str_of(args->input), "file"))
+		return err_set(err, E_USAGE,
+			       "--record-delimiter cannot be combined with --input %s",
+			       args->input);
+	if (!*text)
+		return err_set(err, E_USAGE, "--record-delimiter must not be empty; NUL is '\\0'");
+	while (*text) {
+		int byte = (uint8_t)*text++;
+
+		if (byte == '\\')
+			byte = escape_parse(&text);
+		if (byte < 0)
+			return err_set(err, E_USAGE,
+				       "--record-delimiter: the escapes are \\0, \\n, \\r, \\t, "
+				       "\\\\ and \\xHH");
+		bytes[len++] = (char)byte;
+	}
+	args->record_end = (struct str){bytes, len};
+	return opt_conflict(run, "record-delimiter", "file value generate", err);
+}
+
+static int check_array(const struct run *run, const struct producer_args *args, struct err *err)
+{
+	if (args->key_delimiter || (args->tombstone && !args->key_field))
+		return err_set(err, E_USAGE, "--input json-array takes its keys from --key-field");
+	return opt_conflict(run, "null-marker", "input", err);
+}
+
 /* The rules between kavka's own options. */
-static int check_own(const struct run *run, struct producer_args *args, struct err *err)
+static int check_own(struct run *run, struct producer_args *args, struct err *err)
 {
 	int rc = opt_conflict(run, "file", "input tombstone key-delimiter", err);
 
@@ -98,6 +171,14 @@ static int check_own(const struct run *run, struct producer_args *args, struct e
 				  "generate input file tombstone key-delimiter null-marker", err);
 	if (rc == 0)
 		rc = check_csv(run, args, err);
+	if (rc == 0 && input_is_array(args))
+		rc = check_array(run, args, err);
+	if (rc == 0)
+		rc = opt_conflict(run, "key-field", "key key-delimiter key-column", err);
+	if (rc == 0 && args->record_delimiter)
+		rc = check_record_delimiter(run, args, err);
+	if (rc == 0 && args->rate)
+		rc = check_rate(args, err);
 	if (rc == 0)
 		rc = opt_conflict(run, "partition", "partitioner", err);
 	if (rc == 0 && args->partitioner)
@@ -228,8 +309,8 @@ static int config_options(const struct run *run, const struct producer_args *arg
 		/* Somebody who types wants to see the record now, not in a second. */
 		if (!given && options[i].key == CC_LINGER_MS && isatty(STDIN_FILENO))
 			number = 0;
-		if (!given && options[i].key == CC_LINGER_MS && args->generate)
-			number = GENERATE_LINGER_MS;
+		if (!given && options[i].key == CC_LINGER_MS && (args->generate || args->rate))
+			number = PACED_LINGER_MS;
 		rc = config_number(config, options[i].key, number, err);
 		if (!given)
 			client_config_mark_default(config, options[i].key);

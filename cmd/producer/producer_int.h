@@ -28,7 +28,11 @@ struct producer_args {
 	struct opt_list properties, old_properties;
 	const char *old_config;
 	/* kavka's own */
-	const char *key, *key_delimiter;
+	const char *key, *key_delimiter, *key_field;
+	const char *record_delimiter;
+	struct str record_end; /* its bytes; empty: lines */
+	const char *rate;
+	double interval_us; /* between records at that rate */
 	struct opt_list headers;
 	int64_t partition; /* -1: none */
 	const char *timestamp, *input;
@@ -45,7 +49,7 @@ struct producer_args {
 	int64_t skip_lines;
 	bool keeps_key_column, has_decimal_comma;
 	/* --generate */
-	const char *generate, *rate;
+	const char *generate;
 	int64_t count, seed;
 	const char *confluent_format; /* NULL: the reader is not one of Confluent's */
 	const struct producer_policy *policy;

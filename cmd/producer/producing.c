@@ -1,6 +1,7 @@
 #include "cmd/producer/producing.h"
 #include "cmd/producer/report.h"
 
+#include "base/clock.h"
 #include "client/admin/admin.h"
 #include "client/admin/rights.h"
 #include "output/print.h"
@@ -10,6 +11,10 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <unistd.h>
+
+/* The delay that --rate makes up for when it limits input: timers are coarser than the gaps between
+ * records, but a pause in the input must not cause a burst. */
+#define INPUT_BACKLOG_US 20e3
 
 static int producing_loop(struct producing *p, struct err *err);
 static int producing_end(struct producing *p, int rc, const struct err *err);
@@ -133,6 +138,7 @@ int producing_run(struct producing *p)
 	p->signals.react = producing_signalled;
 	p->signals.ctx = p;
 	p->delivery.run = p->run;
+	p->delivery.unit = p->maker.unit;
 	p->delivery.topic = p->maker.topic;
 	p->delivery.files = p->args->files.count > 0 ? &p->args->files : NULL;
 	p->delivery.at_once = true;
@@ -151,6 +157,7 @@ int producing_run(struct producing *p)
 	/* A signal that ended a system call has not reached the loop yet. */
 	if (signals_came())
 		uv_run(client_loop(p->connection.client), UV_RUN_NOWAIT);
+	producer_report_input(p);
 	code = producing_end(p, rc, &err);
 	timestamps_fini(p);
 	typing_report_creation(p);
@@ -176,7 +183,7 @@ static int producing_refused_txn(struct producing *p, const struct line_record *
 		return rc;
 	producer_explain_refusal(p, r, rc, err);
 	return p->delivery.files ? rc
-				 : err_add(err, rc, "line %lld", (long long)p->maker.line_number);
+				 : record_maker_locate(&p->maker, rc, err);
 }
 
 /* A record that cannot be sent at all: the next one may be better if it was only too large; the
@@ -195,7 +202,7 @@ static int producing_refused(struct producing *p, const struct line_record *r, i
 		p->delivery.failed_count++;
 		return p->delivery.files
 			       ? rc
-			       : err_add(err, rc, "line %lld", (long long)p->maker.line_number);
+			       : record_maker_locate(&p->maker, rc, err);
 	}
 	delivery_refused(&p->delivery, r, p->maker.line_number, err);
 	return 0;
@@ -218,7 +225,7 @@ static int producing_too_large(struct producing *p, struct err *err)
 	}
 	return p->delivery.files
 		       ? err_add(err, E_TOO_LARGE, "%s", p->delivery.files->items[number - 1])
-		       : err_add(err, E_TOO_LARGE, "line %lld", (long long)number);
+		       : record_maker_locate(&p->maker, E_TOO_LARGE, err);
 }
 
 /* kcat's -Z sends only empty values as null, so -K: -Z may delete keys that were meant to be
@@ -229,8 +236,8 @@ static bool producing_allows_discard(struct producing *p)
 		return true;
 	progress_hide(&p->delivery.progress);
 	prompt_hide(p->prompt);
-	print_error("%s: warning: line %lld: --tombstone (-Z) discards every value%s\n",
-		    p->run->name, (long long)p->maker.line_number,
+	print_error("%s: warning: %s %lld: --tombstone (-Z) discards every value%s\n",
+		    p->run->name, p->maker.unit, (long long)p->maker.line_number,
 		    p->maker.format == INPUT_TEXT
 			    ? "; --null-marker '' sends only empty ones as null, like kcat's -Z"
 			    : "");
@@ -238,6 +245,23 @@ static bool producing_allows_discard(struct producing *p)
 				prompt_confirm(p->prompt, "Send tombstones anyway?") != 0;
 	prompt_show(p->prompt);
 	return p->may_discard_values;
+}
+
+int producing_pace(struct producing *p, double backlog_us)
+{
+	double now_us = (double)clock_mono_us();
+	int rc = 0;
+
+	if (p->signals.caught)
+		return E_INTERRUPTED;
+	if (p->due_us == 0)
+		p->due_us = now_us;
+	if (p->due_us > now_us) {
+		print_flush();
+		rc = client_sleep(p->connection.client, (int64_t)((p->due_us - now_us) / 1000) + 1);
+	}
+	p->due_us = MAX(p->due_us, now_us - backlog_us) + p->args->interval_us;
+	return rc;
 }
 
 int producing_send(struct producing *p, const struct line_record *r, struct err *err)
@@ -255,6 +279,8 @@ int producing_send(struct producing *p, const struct line_record *r, struct err 
 
 	if (p->maker.has_discarded_value && !producing_allows_discard(p))
 		return 0;
+	if (p->args->rate && !p->args->generate && producing_pace(p, INPUT_BACKLOG_US) < 0)
+		return E_INTERRUPTED;
 	if (!p->producer)
 		return preview_print(p, r);
 	rc = txns_before(p, err);
@@ -394,6 +420,8 @@ static int producing_loop(struct producing *p, struct err *err)
 		return generating_run(p, err);
 	if (p->maker.format == INPUT_CSV)
 		return importing_run(p, err);
+	if (p->maker.format == INPUT_JSON_ARRAY)
+		return importing_run_arrays(p, err);
 	if (p->maker.format == INPUT_FILE)
 		return producing_whole(p, STDIN_FILENO, "stdin", err);
 	return producing_lines(p, err);
@@ -429,7 +457,7 @@ static bool producing_has_unsent(const struct producing *p)
 		return p->done_line + !is_stopped < p->delivery.files->count;
 	if (!producing_reads_input(p->args))
 		return false;
-	return typing_has_input(p) || p->has_unsent_csv ||
+	return typing_has_input(p) || p->has_unparsed ||
 	       (is_stopped && p->maker.line_number > p->done_line);
 }
 

@@ -33,13 +33,14 @@ struct producing {
 	bool input_polls, input_ready;
 	bool input_is_file; /* its position shows the progress */
 	int64_t done_line;  /* the last line or file that was sent, reported or skipped */
-	bool has_unsent_csv; /* the CSV reader ended with input that it had not parsed */
+	bool has_unparsed; /* the reader of CSV or arrays ended with input left */
 	bool prompts; /* somebody types */
 	bool is_topic_missing; /* at the start, and its creation was not reported yet */
 	bool has_warned_of_json;
 	const char *prompt_text;
 	struct prompt *prompt; /* NULL: a plain one */
 	struct completer completer;
+	double due_us; /* of the next record under --rate; monotonic; 0: none was sent */
 	struct timer watch; /* for delayed records */
 };
 
@@ -52,11 +53,15 @@ int producing_run(struct producing *p);
 
 /* Sends a complete record, or prints it in a dry run. An error ends the run. */
 MUST_USE int producing_send(struct producing *p, const struct line_record *r, struct err *err);
+/* Waits until --rate allows the next record. After a stall, at most `backlog_us` is made up for at
+ * full speed. 0 or E_INTERRUPTED. */
+MUST_USE int producing_pace(struct producing *p, double backlog_us);
 /* Starts the progress line, unless other output goes to the terminal. */
 void producing_progress(struct producing *p, const char *unit, int64_t total);
 
-/* importing.c: all of standard input as CSV. 0, E_INTERRUPTED, or an error. */
+/* importing.c: all of standard input as CSV or as JSON arrays. 0, E_INTERRUPTED, or an error. */
 MUST_USE int importing_run(struct producing *p, struct err *err);
+MUST_USE int importing_run_arrays(struct producing *p, struct err *err);
 /* preview.c: --dry-run. 0, or E_INTERRUPTED if stdout takes no more. */
 MUST_USE int preview_print(const struct producing *p, const struct line_record *r);
 

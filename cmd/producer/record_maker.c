@@ -1,5 +1,6 @@
 #define SAY_PLACE "producer"
 #include "cmd/producer/record_maker.h"
+#include "cmd/producer/key_field.h"
 #include "cmd/producer/producer_int.h"
 
 #include "base/clock.h"
@@ -14,7 +15,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-static const char *const input_names[] = {"text", "json", "csv", "hex", "base64", "file"};
+static const char *const input_names[] = {"text", "json",   "json-array", "csv",
+					  "hex",  "base64", "file"};
 
 /* ---- What is fixed ------------------------------------------------------------------------ */
 
@@ -27,7 +29,9 @@ static int maker_format(struct record_maker *m, const char *name, struct err *er
 		}
 	}
 	return name ? err_set(err, E_USAGE,
-			      "--input must be text, json, csv, hex, base64 or file, not %s", name)
+			      "--input must be text, json, json-array, csv, hex, base64 or file, "
+			      "not %s",
+			      name)
 		    : 0;
 }
 
@@ -80,6 +84,7 @@ int record_maker_init(struct record_maker *m, const struct producer_args *args, 
 
 	*m = (struct record_maker){
 		.policy = args->policy,
+		.unit = args->record_delimiter ? "record" : "line",
 		.is_tombstone = args->tombstone,
 		.is_dry_run = args->is_dry_run,
 		.topic = str_of(args->topic),
@@ -97,6 +102,11 @@ int record_maker_init(struct record_maker *m, const struct producer_args *args, 
 	for (enum serde_part part = SERDE_KEY; rc == 0 && part <= SERDE_VALUE; part++)
 		rc = maker_reading(m, part, serde_format(&args->registry, part), err);
 	digits_reader_init(&m->digits, m->format == INPUT_BASE64);
+	if (m->format == INPUT_JSON_ARRAY)
+		m->unit = "element";
+	if (rc == 0 && args->key_field)
+		rc = key_field_new(&m->key_field, args->key_field,
+				   m->json.readings[SERDE_KEY] == JSON_READ_JSON, err);
 	if (rc == 0)
 		rc = maker_timestamp(m, args->timestamp, err);
 	for (unsigned i = 0; rc == 0 && i < args->headers.count; i++)
@@ -110,11 +120,17 @@ void record_maker_fini(struct record_maker *m)
 	json_reader_fini(&m->json);
 	digits_reader_fini(&m->digits);
 	out_fini(&m->repaired);
+	key_field_free(m->key_field);
 	free(m->headers);
 	m->headers = NULL;
 }
 
 /* ---- One record --------------------------------------------------------------------------- */
+
+int record_maker_locate(const struct record_maker *m, int rc, struct err *err)
+{
+	return err_add(err, rc, "%s %lld", m->unit, (long long)m->line_number);
+}
 
 static int maker_text(struct record_maker *m, struct str line, struct line_record *out,
 		      struct err *err)
@@ -149,7 +165,7 @@ static int maker_json(struct record_maker *m, struct str line, struct line_recor
 {
 	int rc = json_reader_parse(&m->json, line, out, err);
 
-	if (rc == 0 && !out->key_is_bytes)
+	if (rc == 0 && !out->key_is_bytes && !m->key_field)
 		maker_warn_of_format(m, SERDE_KEY);
 	if (rc == 0 && !out->value_is_bytes && !m->is_tombstone)
 		maker_warn_of_format(m, SERDE_VALUE);
@@ -186,13 +202,60 @@ static int maker_encode(struct record_maker *m, enum serde_part part, struct str
 	if (!serde_has(m->serde, part))
 		return 0;
 	rc = serde_encode_from(m->serde, part, topic, &m->json.origins[part], text, bytes, err);
-	return rc < 0 ? err_add(err, rc, "line %lld", (long long)m->line_number) : 0;
+	return rc < 0 ? record_maker_locate(m, rc, err) : 0;
+}
+
+/* Whether a real run would refuse this key or value. */
+static bool maker_refuses(struct record_maker *m, enum serde_part part, struct str topic,
+			  struct slice text, struct err *why)
+{
+	int rc = m->unchecked[part].code ? 0 : maker_encode(m, part, topic, &text, why);
+
+	if (rc == 0 || rc == E_INTERRUPTED)
+		return false;
+	/* Without a topic, the subject is unknown. */
+	if (serde_is_outage(rc) || (rc == E_NOT_FOUND && topic.len == 0)) {
+		m->unchecked[part] = *why;
+		return false;
+	}
+	return true;
+}
+
+/* Counts the record if it cannot be serialized, unless it is a blank line, which is skipped. */
+static void maker_check(struct record_maker *m, const struct line_record *r)
+{
+	struct str topic = str_is_null(r->topic) ? STR_LIT("") : r->topic;
+	struct err why = {0};
+
+	if (m->reader.line_number > 0 && !m->reader.parse_key && r->value.data &&
+	    line_is_blank((struct str){(const char *)r->value.data, r->value.len}))
+		return;
+	if ((!r->key_is_bytes && maker_refuses(m, SERDE_KEY, topic, r->key, &why)) ||
+	    (!r->value_is_bytes && maker_refuses(m, SERDE_VALUE, topic, r->value, &why))) {
+		if (m->refused_count++ == 0)
+			m->refusal = why;
+	}
+}
+
+/* Replaces the line's own key, together with the partition and the schema that belong to it. */
+static int maker_take_key(struct record_maker *m, struct line_record *out, struct err *err)
+{
+	if (key_field_extract(m->key_field, out->value, &out->key, err) < 0)
+		return record_maker_locate(m, err_add(err, E_MALFORMED, "--key-field"), err);
+	out->key_is_bytes = false;
+	out->partition = -1;
+	m->needs_default[DEFAULT_PARTITION] = true;
+	m->json.origins[SERDE_KEY] = (struct serde_origin){0};
+	m->has_discarded_value = false;
+	return 0;
 }
 
 int record_maker_complete(struct record_maker *m, struct line_record *out, struct err *err)
 {
 	int rc = 0;
 
+	if (m->key_field && maker_take_key(m, out, err) < 0)
+		return E_MALFORMED;
 	if (!out->key.data) {
 		out->key = m->key;
 		out->key_is_bytes = false;
@@ -209,8 +272,11 @@ int record_maker_complete(struct record_maker *m, struct line_record *out, struc
 		out->timestamp = m->timestamp;
 	if (m->fixed_count > 0 || m->serde)
 		maker_headers(m, out);
-	if (m->is_dry_run)
+	if (m->is_dry_run) {
+		if (m->serde)
+			maker_check(m, out);
 		return 0;
+	}
 	if (out->topic.len == 0)
 		return err_set(err, E_MALFORMED,
 			       "line %lld: no \"topic\", and no --topic as the default",
@@ -224,22 +290,34 @@ int record_maker_complete(struct record_maker *m, struct line_record *out, struc
 	return rc;
 }
 
+/* A line of JSON or digits. */
+static int maker_fields(struct record_maker *m, struct str line, struct line_record *out,
+			struct err *err)
+{
+	int rc = m->format == INPUT_JSON ? maker_json(m, line, out, err)
+					 : digits_reader_parse(&m->digits, line, out, err);
+
+	if (rc < 0)
+		return record_maker_locate(m, rc, err);
+	m->has_own_fields = true;
+	m->needs_default[DEFAULT_KEY] |= !out->key.data;
+	m->needs_default[DEFAULT_PARTITION] |= out->partition < 0;
+	m->needs_default[DEFAULT_TIMESTAMP] |= out->timestamp == NO_TIMESTAMP;
+	return 0;
+}
+
 int record_maker_line(struct record_maker *m, struct str line, struct line_record *out,
 		      struct err *err)
 {
 	int rc;
 
 	m->line_number++;
-	if (m->format == INPUT_JSON)
-		rc = maker_json(m, line, out, err);
-	else if (m->format == INPUT_TEXT)
+	if (m->format == INPUT_TEXT)
 		rc = maker_text(m, line, out, err);
 	else
-		rc = digits_reader_parse(&m->digits, line, out, err);
+		rc = maker_fields(m, line, out, err);
 	if (rc < 0)
-		return m->format == INPUT_TEXT
-			       ? rc
-			       : err_add(err, rc, "line %lld", (long long)m->line_number);
+		return rc;
 	m->has_discarded_value = m->is_tombstone && out->key.data && out->value.len > 0;
 	if (m->is_tombstone && !out->key.data)
 		out->key = out->value;

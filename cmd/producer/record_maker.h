@@ -15,9 +15,21 @@
 #include "format/json_record.h"
 #include "format/record_reader.h"
 
-enum input_format { INPUT_TEXT, INPUT_JSON, INPUT_CSV, INPUT_HEX, INPUT_BASE64, INPUT_FILE };
-#define INPUT_WORDS "text json csv hex base64 file"
+enum input_format {
+	INPUT_TEXT,
+	INPUT_JSON,
+	INPUT_JSON_ARRAY,
+	INPUT_CSV,
+	INPUT_HEX,
+	INPUT_BASE64,
+	INPUT_FILE,
+};
+#define INPUT_WORDS "text json json-array csv hex base64 file"
 
+/* The fields that an option sets for the records that lack them. */
+enum field_default { DEFAULT_KEY, DEFAULT_PARTITION, DEFAULT_TIMESTAMP, DEFAULT_COUNT };
+
+struct key_field;
 struct producer_args;
 struct producer_policy;
 struct serde;
@@ -25,12 +37,14 @@ struct serde;
 struct record_maker {
 	const struct producer_policy *policy;
 	enum input_format format;
+	const char *unit;  /* what messages call a line: "line", "record" or "element" */
 	bool is_tombstone; /* the value is null; a line is a key */
-	bool is_dry_run;   /* needs no topic, and does not serialize: that may register a schema */
+	bool is_dry_run;   /* needs no topic, and serializes only to check */
 	struct str topic;  /* null: each line names its own */
 	int32_t partition; /* -1: not fixed */
 	int64_t timestamp;
 	struct slice key;
+	struct key_field *key_field;   /* NULL: none */
 	struct record_header *headers; /* the fixed ones, then those of the record at hand */
 	size_t fixed_count, header_cap;
 	bool ignore_partition; /* a partitioner was asked for */
@@ -43,6 +57,12 @@ struct record_maker {
 	bool has_discarded_value; /* `is_tombstone` has emptied the record at hand */
 	int64_t line_number;      /* of the line at hand, from 1 */
 	int64_t extra_line_count; /* further lines of the same record: a CSV row may span several */
+	bool has_own_fields;      /* a line of JSON or digits was read */
+	bool needs_default[DEFAULT_COUNT]; /* some such line has lacked the field */
+	/* of a dry run */
+	int64_t refused_count;
+	struct err refusal;      /* the first */
+	struct err unchecked[2]; /* by enum serde_part: why its schema is unknown; code 0: known */
 };
 
 /* Borrows `args` and `props` (the reader's). 0, or E_INVALID, E_USAGE. */
@@ -57,6 +77,8 @@ MUST_USE int record_maker_line(struct record_maker *m, struct str line, struct l
 /* For a record from elsewhere: adds what the options fix, and serializes it. Errors as above. */
 MUST_USE int record_maker_complete(struct record_maker *m, struct line_record *out,
 				   struct err *err);
+/* Prefixes the error with the number of the line at hand, and returns `rc`. */
+int record_maker_locate(const struct record_maker *m, int rc, struct err *err);
 /* Whether a malformed line is to be skipped: a blank one, if the policy allows it. */
 bool record_maker_skips(const struct record_maker *m, struct str line);
 MUST_USE int record_maker_whole(struct record_maker *m, struct str bytes, struct line_record *out,

@@ -2,6 +2,7 @@
 #include "cmd/producer/producing.h"
 
 #include "client/admin/admin_configs.h"
+#include "output/print.h"
 #include "transfer/conflict.h"
 #include "transfer/retention_check.h"
 
@@ -20,7 +21,7 @@ static void timestamps_warn(struct producing *p, const char *text)
 {
 	progress_hide(&p->delivery.progress);
 	prompt_hide(p->prompt);
-	output_note(p->run, "%s", text);
+	print_error("%s: %s\n", p->run->name, text);
 	prompt_show(p->prompt);
 }
 

@@ -76,7 +76,8 @@ static void txns_explain(const struct producing *p, struct err *err)
 	if (t->committed_line > 0 && files)
 		snprintf(from, sizeof(from), " from %s on", files->items[t->committed_line]);
 	else if (t->committed_line > 0)
-		snprintf(from, sizeof(from), " from line %" PRId64 " on", t->committed_line + 1);
+		snprintf(from, sizeof(from), " from %s %" PRId64 " on", p->maker.unit,
+			 t->committed_line + 1);
 	if (p->is_told || why.code == E_INTERRUPTED)
 		err_set(err, why.code, "%s%s was written", verb, from);
 	else

@@ -52,11 +52,13 @@ void typing_start(struct producing *p)
 
 	line_reader_init(&p->lines, STDIN_FILENO);
 	p->lines.line_bytes_max = typing_bytes_max(p);
+	p->lines.delimiter = p->args->record_end;
 	completer_init(&p->completer, &p->maker);
 	/* Without editing a terminal cuts lines at 4,095 bytes, whatever else is redirected. */
 	p->prompts = isatty(STDIN_FILENO) &&
 		     (isatty(STDOUT_FILENO) || p->args->policy->prompts_when_redirected) &&
 		     p->maker.format != INPUT_FILE && p->maker.format != INPUT_CSV &&
+		     p->maker.format != INPUT_JSON_ARRAY && !p->args->record_delimiter &&
 		     !p->args->is_dry_run;
 	if (fstat(STDIN_FILENO, &st) == 0 && S_ISREG(st.st_mode)) {
 		p->input_is_file = true;
@@ -256,6 +258,10 @@ static void typing_first_line(const struct producing *p, struct str *line)
 		print_error("%s: warning: the input is UTF-16 or binary; convert text with "
 			    "iconv -f %s -t UTF-8\n",
 			    p->run->name, encoding);
+	if (p->maker.format == INPUT_TEXT && (str_is(*line, "[") || str_is(*line, "{")))
+		output_warn(p->run, "each line of this JSON document is a separate record; %s",
+			    str_is(*line, "[") ? "--input json-array sends its elements"
+					       : "--input file sends it as one");
 }
 
 int typing_line(struct producing *p, struct str *line, struct err *err)

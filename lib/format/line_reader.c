@@ -3,6 +3,7 @@
 #include "base/mem.h"
 
 #include <errno.h>
+#include <string.h>
 #include <unistd.h>
 
 void line_reader_init(struct line_reader *r, int fd)
@@ -19,6 +20,9 @@ void line_reader_fini(struct line_reader *r)
 /* The position of the first "\r" from `pos` on, or the end of the buffered input. */
 static size_t line_carriage(const struct line_reader *r, size_t pos)
 {
+	if (r->delimiter.len > 0)
+		return r->end;
+
 	const char *found = pos < r->end ? memchr(r->data + pos, '\r', r->end - pos) : NULL;
 
 	return found ? (size_t)(found - r->data) : r->end;
@@ -31,13 +35,42 @@ static int line_give(struct line_reader *r, struct str *line, size_t end, size_t
 	return 1;
 }
 
+/* The buffered input has no line end. */
+static int line_give_rest(struct line_reader *r, struct str *line)
+{
+	if (!r->at_end)
+		return E_AGAIN;
+	if (r->start == r->end)
+		return 0;
+	return line_give(r, line, r->end, 0);
+}
+
+static int line_find_delimited(struct line_reader *r, struct str *line)
+{
+	const size_t len = r->delimiter.len;
+
+	if (r->end - r->scanned >= len) {
+		const char *found =
+			memmem(r->data + r->scanned, r->end - r->scanned, r->delimiter.data, len);
+
+		if (found)
+			return line_give(r, line, (size_t)(found - r->data), len);
+		/* The next block may complete a delimiter. */
+		r->scanned = r->end - len + 1;
+	}
+	return line_give_rest(r, line);
+}
+
 /* As line_reader_next(), without regard to the length. */
 static int line_find(struct line_reader *r, struct str *line)
 {
 	const char *newline = NULL;
 
+	if (r->delimiter.len > 0)
+		return line_find_delimited(r, line);
 	if (r->skip_newline && r->start < r->end) {
 		r->skip_newline = false;
+		r->lone_cr_count += r->data[r->start] != '\n';
 		r->start += r->data[r->start] == '\n';
 		r->scanned = MAX(r->scanned, r->start);
 	}
@@ -49,16 +82,13 @@ static int line_find(struct line_reader *r, struct str *line)
 		size_t end = r->carriage;
 
 		r->skip_newline = end + 1 == r->end;
+		r->lone_cr_count += !r->skip_newline && r->data[end + 1] != '\n';
 		r->carriage = line_carriage(r, end + 1);
 		return line_give(r, line, end,
 				 !r->skip_newline && r->data[end + 1] == '\n' ? 2 : 1);
 	}
 	r->scanned = r->end;
-	if (!r->at_end)
-		return E_AGAIN;
-	if (r->start == r->end)
-		return 0;
-	return line_give(r, line, r->end, 0);
+	return line_give_rest(r, line);
 }
 
 int line_reader_next(struct line_reader *r, struct str *line, struct err *err)
@@ -72,7 +102,7 @@ int line_reader_next(struct line_reader *r, struct str *line, struct err *err)
 	r->line_number += rc == 1;
 	if (rc != E_AGAIN || (!r->skip_line && r->end - r->start <= r->line_bytes_max))
 		return rc;
-	r->start = r->end;
+	r->start = r->scanned;
 	if (r->skip_line)
 		return E_AGAIN;
 	r->skip_line = true;

@@ -1,0 +1,100 @@
+#include "cmd/producer/key_field.h"
+
+#include "base/mem.h"
+#include "json/paths.h"
+#include "json/write.h"
+
+#include <stdlib.h>
+
+/* Bounds the recursion of json_paths_scan(). */
+#define NAMES_MAX 64
+
+struct key_field {
+	const char *path;
+	bool is_json;
+	struct arena arena;
+	struct json_path root, *field;
+	/* of the last key */
+	struct arena scratch;
+	struct out text;
+};
+
+static bool key_field_parse(struct key_field *f)
+{
+	const char *from = f->path + (f->path[0] == '.');
+	char *to = arena_strdup(&f->arena, from);
+
+	f->field = &f->root;
+	for (unsigned count = 0; count < NAMES_MAX; count++) {
+		const char *name = to;
+
+		while (*from && *from != '.') {
+			from += from[0] == '\\' && from[1];
+			*to++ = *from++;
+		}
+		if (to == name)
+			return false;
+		f->field = json_path_member(&f->arena, f->field,
+					    (struct str){name, (size_t)(to - name)});
+		if (!*from++)
+			return true;
+	}
+	return false;
+}
+
+int key_field_new(struct key_field **out, const char *path, bool is_json, struct err *err)
+{
+	struct key_field *f = xcalloc(1, sizeof(*f));
+
+	f->path = path;
+	f->is_json = is_json;
+	arena_init(&f->arena);
+	arena_init(&f->scratch);
+	out_init(&f->text, SIZE_MAX / 2);
+	if (!key_field_parse(f)) {
+		key_field_free(f);
+		return err_set(err, E_USAGE,
+			       "--key-field '%s': expected a path such as id or customer.id", path);
+	}
+	*out = f;
+	return 0;
+}
+
+void key_field_free(struct key_field *f)
+{
+	if (!f)
+		return;
+	arena_fini(&f->arena);
+	arena_fini(&f->scratch);
+	out_fini(&f->text);
+	free(f);
+}
+
+int key_field_extract(struct key_field *f, struct slice value, struct slice *key, struct err *err)
+{
+	const struct str json = {(const char *)value.data, value.len};
+	const struct json_value *field = &f->field->value;
+	struct str text;
+
+	if (!value.data)
+		return err_set(err, E_MALFORMED, "a tombstone has no field '%s'", f->path);
+	arena_reset(&f->scratch);
+	if (!json_paths_scan(&f->root, json, &f->scratch) || str_is_null(field->raw)) {
+		if (json_check(json, err) < 0)
+			return E_MALFORMED;
+		return err_set(err, E_MALFORMED, "the value has no field '%s'", f->path);
+	}
+	if (field->type == JSON_NULL) {
+		text = STR_NULL;
+	} else if (field->type != JSON_STRING) {
+		out_reset(&f->text);
+		json_write_scanned(&f->text, field->raw);
+		text = (struct str){(const char *)f->text.data, f->text.len};
+	} else if (f->is_json) {
+		text = (struct str){field->raw.data - 1, field->raw.len + 2};
+	} else if (!json_paths_string(field, &f->scratch, &text)) {
+		return err_set(err, E_MALFORMED, "field '%s' has an unpaired surrogate", f->path);
+	}
+	*key = (struct slice){.data = (const uint8_t *)text.data, .len = text.len};
+	return 0;
+}
