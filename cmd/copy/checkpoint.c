@@ -24,7 +24,9 @@
  * The default group is named after FROM and TO only, but copies into different clusters must share
  * neither partitions nor offsets. So it belongs to the target cluster that commits to it first, and
  * the others append their cluster id to its name. While it has no offsets, only the member that is
- * assigned the first partition may commit: that decides between copies that start together. */
+ * assigned the first partition may commit: that decides between copies that start together.
+ *
+ * Under options.avoids_group the offsets are committed to memory, for the run's later sessions. */
 #include "cmd/copy/copy_int.h"
 
 #include "base/clock.h"
@@ -71,7 +73,7 @@ void checkpoint_init(struct copying *c)
 	const struct copy_options *o = &c->options;
 	struct str generated;
 
-	c->owns_group = o->group != NULL;
+	c->owns_group = o->group != NULL || o->avoids_group;
 	if (o->group) {
 		c->group = str_of(o->group);
 		return;
@@ -257,6 +259,21 @@ static void fetch_prepare(struct call *call, int16_t version)
 	call->request = request;
 }
 
+static struct position *kept_fetch(const struct copying *c, const struct position *wanted,
+				   size_t count, struct arena *arena)
+{
+	struct position *at = arena_array(arena, count + 1, sizeof(*at));
+
+	for (size_t i = 0; i < count; i++) {
+		at[i] = plan_part(c, wanted[i].topic, wanted[i].partition)->kept;
+		if (str_is_null(at[i].topic)) {
+			at[i] = wanted[i];
+			at[i].offset = at[i].leader_epoch = -1;
+		}
+	}
+	return at;
+}
+
 /* Gives the group's offsets in *out, in any order; `error` where one is not known yet: with
  * `is_stable`, while a transaction that commits it is undecided. Sets `committed_last`. */
 static int checkpoint_fetch(struct copying *c, struct str group, bool is_stable,
@@ -272,8 +289,13 @@ static int checkpoint_fetch(struct copying *c, struct str group, bool is_stable,
 			  .wanted = wanted,
 			  .count = *count,
 			  .is_stable = is_stable};
-	int rc = client_call_all(c->source.client, &f.call, 1, err), code = 0;
+	int rc, code = 0;
 
+	if (c->options.avoids_group) {
+		*out = kept_fetch(c, wanted, *count, arena);
+		return 0;
+	}
+	rc = client_call_all(c->source.client, &f.call, 1, err);
 	if (rc == 0 && f.call.rc < 0) {
 		*err = f.call.err;
 		rc = f.call.rc;
@@ -521,6 +543,22 @@ static int group_check_yielded(struct copying *c, struct arena *arena, struct er
 	return rc;
 }
 
+/* Up to release 0.6.0, --pipe partitioned everything by key. So the layout of a piped copy that has
+ * begun comes from its offsets alone. */
+static void layouts_forget_inferred(const struct copying *c, const struct position *offsets,
+				    size_t count)
+{
+	for (const struct position *at = offsets; at < offsets + count; at++) {
+		const struct copy_part *part = plan_part(c, at->topic, at->partition);
+
+		if (!part || at->offset < 0 || !part->topic->target->had_records)
+			continue;
+		if (!is_stamp(at->metadata) || stamp_layout(part->topic, at->metadata) >= 0 ||
+		    translated_layout(c, part->topic, at) >= 0)
+			part->topic->layout = LAYOUT_BY_KEY;
+	}
+}
+
 int checkpoint_recall(struct copying *c, struct err *err)
 {
 	struct position *at;
@@ -534,6 +572,8 @@ int checkpoint_recall(struct copying *c, struct err *err)
 	c->had_offsets = false;
 	arena_init(&arena);
 	rc = group_offsets(c, c->group, &arena, &at, &count, err);
+	if (rc == 0 && c->options.pipe)
+		layouts_forget_inferred(c, at, count);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		const struct copy_part *part = plan_part(c, at[i].topic, at[i].partition);
 		int layout;
@@ -900,14 +940,31 @@ int checkpoint_write(struct copying *c, struct err *err)
 	return rc;
 }
 
+static void kept_commit(struct copying *c, struct copy_part *part)
+{
+	struct copy_topic *t = part->topic;
+
+	if (stamp_layout(t, t->kept_metadata) != (int)t->layout)
+		t->kept_metadata = str_of(arena_printf(&c->arena, "%.*s%s", STR(t->stamp),
+						       layout_suffixes[t->layout]));
+	part->kept = (struct position){.topic = t->name,
+				       .partition = part->index,
+				       .offset = part->next_offset,
+				       .leader_epoch = part->next_epoch,
+				       .metadata = t->kept_metadata};
+	history_set(c, part, (struct last_record){0});
+}
+
 void checkpoint_finish(struct copying *c, enum commit_outcome outcome)
 {
+	harms_finish(c, outcome);
 	for (size_t i = 0; i < c->dirty_count; i++) {
 		struct copy_part *part = c->dirty[i];
 
 		if (outcome == COMMIT_DONE) {
 			part_count_copied(c, part, part->taken_count);
-			part->topic->target->dropped_count += part->dropped_count;
+			if (c->options.avoids_group)
+				kept_commit(c, part);
 			part->must_seek = false;
 		} else if (outcome == COMMIT_UNKNOWN) {
 			part->doubt_offset = part->next_offset;
@@ -916,7 +973,7 @@ void checkpoint_finish(struct copying *c, enum commit_outcome outcome)
 		if (outcome != COMMIT_DONE)
 			history_set(c, part, (struct last_record){0});
 		part->is_dirty = false;
-		part->taken_count = part->dropped_count = 0;
+		part->taken_count = 0;
 	}
 	if (outcome == COMMIT_DONE)
 		c->written_count += c->printed_count;
@@ -926,6 +983,6 @@ void checkpoint_finish(struct copying *c, enum commit_outcome outcome)
 		origin_finish(c, outcome);
 	c->dirty_count = 0;
 	c->record_count = c->taken_count = c->printed_count = 0;
-	out_reset(&c->input);
+	piping_reset(&c->input);
 	c->options.progress(c->options.ctx, c->copied_count);
 }

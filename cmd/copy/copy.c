@@ -22,9 +22,9 @@ struct copy_args {
 	struct registry_args registry;
 	struct selection_args selection;
 	struct formatter_args formatter;
-	const char *group, *offset, *until, *pipe, *origins;
+	const char *group, *offset, *until, *pipe, *origins, *partitioner;
 	int64_t max_messages, transaction_records, rate;
-	bool follow, json, dry_run, to_origin;
+	bool follow, json, dry_run, to_origin, no_commit;
 };
 
 struct copy {
@@ -87,6 +87,13 @@ static const struct opt copy_opts[] = {
 	 .summary = "The group that records the progress",
 	 .help = "The group whose offsets record the copy's progress; defaults to "
 		 "kavka-copy.FROM.TO."},
+	{"no-commit", OPT_FLAG, AT(no_commit),
+	 .help = "Keep no progress and use no group, so that the source may be read-only; each run "
+		 "starts over."},
+	{"partitioner", OPT_STRING, AT(partitioner), .arg = "name", .complete = COMPLETE_WORDS,
+	 .words = KEY_PARTITIONER_WORDS,
+	 .help = "The client whose hash of the key places the records that cannot keep their "
+		 "partition: java (the default), librdkafka or sarama."},
 	{"transaction-records", OPT_INT, AT(transaction_records), .arg = "count", .value = "10000",
 	 .min = 1, .max = INT32_MAX, .help = "The maximum number of records per transaction."},
 	{"output", OPT_STRING, AT(output.format), .arg = "format", .complete = COMPLETE_WORDS,
@@ -109,10 +116,10 @@ static const struct example copy_examples[] = {
 static const struct opt_group copy_opt_groups[] = {
 	{"Record selection", "offset until follow max-messages " SELECTION_OPT_NAMES},
 	{"Replay", "to-origin origins rate"},
-	{"Transformation", "pipe json format"},
+	{"Transformation", "pipe json format partitioner"},
 	{"Deserialization for filters and --pipe", DECODING_OPT_NAMES},
 	{"Target cluster", "to-bootstrap-server to-config to-profile"},
-	{"Progress and transactions", "group transaction-records dry-run"},
+	{"Progress and transactions", "group no-commit transaction-records dry-run"},
 	{0},
 };
 
@@ -144,6 +151,8 @@ static int copy_places(const struct copy_args *args, struct copy_options *o, str
 		return err_add(err, E_USAGE, "--offset");
 	if (args->until && place_parse(args->until, clock_wall_ms(), &o->until, err) < 0)
 		return err_add(err, E_USAGE, "--until");
+	if (o->offset.kind == PLACE_STORED && args->no_commit)
+		return err_set(err, E_USAGE, "--offset stored cannot be combined with --no-commit");
 	if (o->offset.kind == PLACE_STOP_TIME && !args->until)
 		o->until = o->offset;
 	if (o->offset.kind == PLACE_STOP_TIME || o->offset.kind == PLACE_STORED)
@@ -222,6 +231,8 @@ static int copy_options(struct copy *c, struct err *err)
 			       "a source topic is required: kavka copy FROM --to-origin");
 	/* A dead letter that fails again would be replayed forever. */
 	if (opt_conflict(run, "to-origin", "follow pipe", err) < 0 ||
+	    opt_conflict(run, "no-commit", "group to-origin", err) < 0 ||
+	    opt_conflict(run, "partitioner", "to-origin", err) < 0 ||
 	    opt_conflict(run, "json", args->to_origin ? "output" : "", err) < 0)
 		return E_USAGE;
 	if (run->word_count != 2 && !(args->to_origin && run->word_count == 1))
@@ -234,6 +245,7 @@ static int copy_options(struct copy *c, struct err *err)
 		.fallback = args->to_origin && run->word_count == 2 ? run->words[1] : NULL,
 		.rate = args->rate,
 		.group = args->group,
+		.avoids_group = args->no_commit,
 		.is_one_cluster =
 			opt_given_count(run, "to-bootstrap-server to-config to-profile") == 0,
 		.follows = args->follow,
@@ -256,6 +268,8 @@ static int copy_options(struct copy *c, struct err *err)
 	if (args->json && args->formatter.format)
 		return err_set(err, E_USAGE,
 			       "--format is only for a command whose input is not JSON");
+	if (args->partitioner && key_partitioner_parse(args->partitioner, &o->partitioner, err) < 0)
+		return E_USAGE;
 	if (args->origins) {
 		o->origins = filter_new(filter_quote_all_names(&run->arena, args->origins), err);
 		if (!o->origins)

@@ -7,6 +7,7 @@
  *	checkpoint.c	the committed offsets: reading, validating and writing them
  *	history.c	source logs that were rolled back
  *	outcome.c	topics that fail or stay incomplete while the others go on
+ *	harms.c		counting the records that a successful copy loses or alters
  *	origin.c	routing dead letters to the topics that their headers name
  *	originals.c	fetching the records that the dead letters of share groups refer to
  *	piping.c	passing records through a command */
@@ -37,6 +38,35 @@ enum copy_layout {
 	LAYOUT_MIRRORED, /* the target was created for this source alone, and grows with it */
 };
 
+enum harm {
+	HARM_DROPPED_TOMBSTONE,
+	HARM_TOMBSTONE_AS_TEXT,
+	HARM_LOST_KEY,
+	HARM_SPLIT_VALUE,
+	HARM_PLAIN_KEY, /* decoded, and not serialized again */
+	HARM_PLAIN_VALUE,
+	HARM_REHASHED_KEY,
+	HARM_COUNT,
+};
+
+/* Records of one target, by enum harm. */
+struct harms {
+	int64_t pending[HARM_COUNT]; /* since the last commit */
+	int64_t committed[HARM_COUNT];
+	bool is_reported[HARM_COUNT];
+	/* Of the first rehashed keys: how many the source has where each partitioner puts them. */
+	int64_t sample_count, placed_counts[KEY_PARTITIONER_SARAMA + 1];
+};
+
+/* What the command of --pipe reads in one transaction. */
+struct pipe_input {
+	struct out text;
+	struct map keys; /* of struct piped_key, in `arena`; only with JSON */
+	struct arena arena;
+	int64_t tombstone_count; /* less those that the command has printed */
+	int64_t multiline_count;
+};
+
 struct copy_target {
 	struct map_node node;
 	struct str name;
@@ -52,8 +82,8 @@ struct copy_target {
 	bool is_compacted;       /* as far as it is known */
 	struct retention_check expiry;
 	bool is_wanted; /* origin.c has the client keep its metadata */
-	bool is_restart_noted, is_tombstone_noted;
-	int64_t dropped_count; /* tombstones that the copy has committed past */
+	bool is_restart_noted;
+	struct harms harms;
 };
 
 /* With options.to_origin: the records that one source topic has sent to one target. */
@@ -79,6 +109,7 @@ struct copy_part {
 	size_t suspect_len_min;     /* smaller records below that offset are not suspect */
 	bool is_truncated;          /* or rolled back, as of plan_update_ends() */
 	bool is_skipped;
+	struct position kept; /* the last commit under options.avoids_group; zero: none */
 
 	/* of the session */
 	struct span *span;
@@ -89,7 +120,6 @@ struct copy_part {
 	int64_t next_offset;
 	int32_t next_epoch;     /* leader epoch of the offset before it, or a later one; -1 */
 	int64_t taken_count;    /* records sent since the last commit */
-	int64_t dropped_count;  /* tombstones left out since then: see copy_drops_tombstone() */
 	int64_t scanned_offset; /* where the last look-ahead ended: see origin.c */
 
 	/* see history.c */
@@ -104,7 +134,8 @@ struct copy_topic {
 	struct uuid id;
 	struct str origin; /* in this session: see topic_identity() */
 	struct copy_target *target;
-	struct str stamp; /* identifies its offsets: see checkpoint.c */
+	struct str stamp;         /* identifies its offsets: see checkpoint.c */
+	struct str kept_metadata; /* the newest of its partitions' `kept` */
 	enum copy_layout layout;
 	struct copy_part *parts;
 	int32_t part_count;
@@ -204,7 +235,7 @@ struct copying {
 	int64_t taken_count;   /* of those, selected */
 	int64_t printed_count; /* records from the command, or results of --jq */
 	bool in_transaction;
-	struct out input; /* of the command */
+	struct pipe_input input;
 	struct json_reader json;
 };
 
@@ -215,6 +246,10 @@ void copying_warn(const struct copying *c, const char *fmt, ...) PRINTF_LIKE(2, 
 void copying_fail(struct copying *c, int code, const char *fmt, ...) PRINTF_LIKE(3, 4);
 /* Before anything is sent: opens a transaction if there is to be one. */
 MUST_USE int copying_begin(struct copying *c, struct err *err);
+/* The target partition of a record; -1: the producer chooses. `from` is NULL if the key is not that
+ * of a source record. */
+int32_t copying_place(const struct copying *c, const struct copy_part *from, struct copy_target *to,
+		      struct slice key);
 
 /* plan.c */
 MUST_USE int plan_init(struct copying *c, struct err *err);
@@ -246,8 +281,8 @@ MUST_USE int targets_compare_configs(struct copying *c, struct err *err);
 void targets_report_conflicts(struct copying *c);
 /* Reports if the target's retention has already passed for a record of this timestamp. */
 void targets_note_expiry(const struct copying *c, struct copy_target *target, int64_t timestamp);
-/* Warns, once for each target, of the tombstones that the filters have dropped so far. */
-void targets_report_tombstones(const struct copying *c);
+/* Under options.avoids_group, before checkpoint_recall(): warns of targets that are not empty. */
+void targets_report_contents(const struct copying *c);
 /* Gives each topic's target as many partitions as the topic has, or sets its `cannot_grow`. */
 MUST_USE int targets_try_grow(struct copying *c, struct copy_topic *const *topics, size_t count,
 			      struct err *err);
@@ -284,6 +319,17 @@ MUST_USE int checkpoint_write(struct copying *c, struct err *err);
 enum commit_outcome { COMMIT_DONE, COMMIT_FAILED, COMMIT_UNKNOWN };
 /* Nothing is dirty afterwards. */
 void checkpoint_finish(struct copying *c, enum commit_outcome outcome);
+
+/* harms.c */
+/* A key of this source partition is placed by the default partitioner. */
+void harms_add_rehashed(const struct copy_part *from, struct str key);
+/* The command of --pipe has printed this key or value. */
+void harms_add_output(const struct copying *c, struct copy_target *to, enum serde_part part,
+		      struct slice bytes);
+/* The targets' part of checkpoint_finish(). */
+void harms_finish(const struct copying *c, enum commit_outcome outcome);
+/* Warns of what is committed so far, once for each target and harm. */
+void harms_report(const struct copying *c);
 
 /* history.c */
 /* These note the last record that was read. */
@@ -366,8 +412,12 @@ bool originals_find(const struct originals *o, const struct dead_letter *l,
 		    const struct record **out);
 
 /* piping.c */
+void piping_init(struct pipe_input *input);
+void piping_reset(struct pipe_input *input);
+void piping_fini(struct pipe_input *input);
 /* Keeps a record for the command. */
-MUST_USE int piping_add(struct copying *c, const struct record_view *v, struct err *err);
+MUST_USE int piping_add(struct copying *c, const struct copy_part *part,
+			const struct record_view *v, struct err *err);
 /* Runs the command on what is kept, and sends what it prints. */
 MUST_USE int piping_run(struct copying *c, struct err *err);
 

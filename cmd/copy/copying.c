@@ -45,17 +45,14 @@ static int config_set_all(struct client_config *config, const char *const (*pair
 static int copying_configure(struct copying *c, struct client_config *source,
 			     struct client_config *target, struct err *err)
 {
-	const char *const reads[][2] = {
-		{"group.id", c->group.data},
-		{"enable.auto.commit", "false"},
-		{NULL, NULL},
-	};
 	const char *const writes[][2] = {{"acks", "all"}, {"linger.ms", "20"}, {NULL, NULL}};
 	/* One id for each run: runs are fenced by the group, and may share its partitions. */
 	const char *id = arena_printf(&c->arena, "%.*s-%d-%lld", STR(c->group), (int)getpid(),
 				      (long long)clock_wall_ms());
-	int rc = config_set_all(source, reads, err);
+	int rc = client_config_set(source, "enable.auto.commit", "false", err);
 
+	if (rc == 0 && !c->options.avoids_group)
+		rc = client_config_set(source, "group.id", c->group.data, err);
 	if (!c->options.group)
 		client_config_mark_default(source, CC_GROUP_ID);
 	if (rc == 0)
@@ -79,7 +76,7 @@ int copying_new(struct copying **out, const struct copy_options *options,
 	arena_init(&c->session_arena);
 	map_init(&c->topics);
 	map_init(&c->targets);
-	out_init(&c->input, SIZE_MAX / 2);
+	piping_init(&c->input);
 	json_reader_init(&c->json);
 	relay_init(&c->relay);
 	relay_init(&c->history_relay);
@@ -115,7 +112,7 @@ void copying_free(struct copying *c)
 	relay_fini(&c->relay);
 	relay_fini(&c->history_relay);
 	origin_fini(c);
-	out_fini(&c->input);
+	piping_fini(&c->input);
 	arena_fini(&c->session_arena);
 	arena_fini(&c->arena);
 	free(c->dirty);
@@ -141,11 +138,13 @@ static bool copying_await_round(struct copying *c)
 /* A protected source must refuse the commits before the target is written to. */
 static int copying_announce(struct copying *c, struct err *err)
 {
+	bool needs_group = c->options.group || c->options.to_origin;
 	const char *commits =
-		arena_printf(&c->session_arena, "move the offsets of group %s", c->group.data);
+		arena_printf(&c->session_arena, "move the offsets of group %s%s", c->group.data,
+			     needs_group ? "" : " (--no-commit copies without a group)");
 	int rc = guard_announce(c->target.client, "produce records", false, err);
 
-	if (rc == 0)
+	if (rc == 0 && !c->options.avoids_group)
 		rc = guard_announce(c->source.client, commits, c->options.group != NULL, err);
 	return rc;
 }
@@ -163,7 +162,7 @@ int copying_run(struct copying *c, struct err *err)
 		if (rc >= 0)
 			continue;
 		if (c->is_stopping || !retry_allows(&c->retry, err)) {
-			targets_report_tombstones(c);
+			harms_report(c);
 			outcome_abort(c, err);
 			return rc;
 		}
@@ -171,7 +170,7 @@ int copying_run(struct copying *c, struct err *err)
 		/* Only copying_stop() interrupts this. */
 		retry_wait(&c->retry, c->source.client);
 	}
-	targets_report_tombstones(c);
+	harms_report(c);
 	return outcome_conclude(c, err);
 }
 
@@ -222,12 +221,14 @@ bool copying_is_partial(const struct copying *c)
 void copying_each_topic(const struct copying *c,
 			void (*each)(void *ctx, const struct copy_result *), void *ctx)
 {
+	const struct str group = c->options.avoids_group ? STR_NULL : c->group;
+
 	for (size_t i = 0; i < c->known_count; i++) {
 		const struct copy_topic *t = c->known[i];
 		struct copy_result result = {
 			.from = t->name,
 			.to = c->options.to_origin ? STR_NULL : t->target->name,
-			.group = c->group,
+			.group = group,
 			.outcome = topic_outcome(c, t),
 			.error = t->failure.code ? err_message(&t->failure) : t->warning,
 			.is_created = t->target->is_created,
@@ -248,7 +249,7 @@ void copying_each_topic(const struct copying *c,
 	for (size_t i = 0; i < c->missing_count; i++)
 		each(ctx, &(struct copy_result){.from = c->missing[i],
 						.to = str_of(c->options.to),
-						.group = c->group,
+						.group = group,
 						.outcome = COPY_FAILED,
 						.error = "the topic does not exist"});
 }
@@ -367,6 +368,29 @@ static void group_topic_deleted(struct reader *reader, const struct err *err)
 	copying_fail(copying_of(reader), err->code, "%s", err->text);
 }
 
+/* Under options.avoids_group: takes all partitions, as the only member of a group would. */
+static int group_bypass(struct copying *c, struct span *spans, size_t count, struct err *err)
+{
+	static const struct consumer_options callbacks = {.at_end = group_at_end};
+	const struct reader_options options = {
+		.rewinds = true, .deleted = group_topic_deleted, .group = &callbacks};
+	struct position *all = arena_array(&c->session_arena, count + 1, sizeof(*all));
+	int rc = reader_init_with(&c->reader, c->source.client, &options, err);
+
+	/* Any offset spares a lookup: the partitions are paused until they are positioned. */
+	for (size_t i = 0; i < count; i++) {
+		spans[i].offset = 0;
+		spans[i].leader_epoch = -1;
+		all[i] =
+			(struct position){.topic = spans[i].topic, .partition = spans[i].partition};
+	}
+	if (rc == 0)
+		rc = reader_assign(&c->reader, spans, count, err);
+	if (rc == 0)
+		group_assigned(&c->reader, all, count);
+	return rc;
+}
+
 static int group_join(struct copying *c, struct err *err)
 {
 	static const struct consumer_options group = {
@@ -379,7 +403,7 @@ static int group_join(struct copying *c, struct err *err)
 		.rewinds = true, .deleted = group_topic_deleted, .group = &group};
 	struct span *spans, *next;
 	size_t count = 0;
-	int rc = client_config_set(c->source.config, "group.id", c->group.data, err);
+	int rc;
 
 	for (size_t i = 0; i < c->plan_count; i++)
 		count += (size_t)c->plan[i]->part_count;
@@ -399,6 +423,9 @@ static int group_join(struct copying *c, struct err *err)
 			};
 		}
 	}
+	if (c->options.avoids_group)
+		return group_bypass(c, spans, count, err);
+	rc = client_config_set(c->source.config, "group.id", c->group.data, err);
 	if (rc == 0)
 		rc = reader_init_with(&c->reader, c->source.client, &options, err);
 	return rc < 0 ? rc : reader_subscribe(&c->reader, spans, count, err);
@@ -428,7 +455,7 @@ static int copying_commit(struct copying *c, struct err *err)
 	}
 	if (rc == 0)
 		rc = producer_flush(c->producer, -1, err);
-	if (rc == 0)
+	if (rc == 0 && !c->options.avoids_group)
 		rc = checkpoint_write(c, err);
 	if (rc == 0 && c->in_transaction)
 		rc = producer_commit(c->producer, err);
@@ -440,7 +467,7 @@ static int copying_commit(struct copying *c, struct err *err)
 	checkpoint_finish(c, COMMIT_DONE);
 	/* Any other run reports the total at its end. */
 	if (c->options.follows)
-		targets_report_tombstones(c);
+		harms_report(c);
 	return 0;
 }
 
@@ -455,15 +482,34 @@ static bool copying_may_take(const struct copying *c, const struct copy_part *pa
 	return !part->is_done && !c->failure.code && !c->is_stopping && !copying_is_full(c);
 }
 
-static struct relay_target copy_target_of(const struct copying *c, const struct copy_part *part)
+static bool copy_keeps_partition(const struct copy_part *part)
 {
-	const struct copy_target *target = part->topic->target;
-	bool keeps_partition =
-		part->topic->layout != LAYOUT_BY_KEY && part->index < target->partition_count;
+	return part->topic->layout != LAYOUT_BY_KEY &&
+	       part->index < part->topic->target->partition_count;
+}
+
+int32_t copying_place(const struct copying *c, const struct copy_part *from, struct copy_target *to,
+		      struct slice key)
+{
+	const struct str text = {(const char *)key.data, key.len};
+
+	if (from && copy_keeps_partition(from))
+		return from->index;
+	if (key.data && c->options.partitioner != KEY_PARTITIONER_NONE)
+		return key_partition(c->options.partitioner, text, to->partition_count);
+	if (key.data && from && to->partition_count > 1)
+		harms_add_rehashed(from, text);
+	return -1;
+}
+
+static struct relay_target copy_target_of(const struct copying *c, const struct copy_part *part,
+					  struct slice key)
+{
+	struct copy_target *target = part->topic->target;
 
 	return (struct relay_target){.producer = c->producer,
 				     .topic = target->name,
-				     .partition = keeps_partition ? part->index : -1};
+				     .partition = copying_place(c, part, target, key)};
 }
 
 static bool is_denial(const struct err *err)
@@ -497,12 +543,13 @@ static int copy_check_sent(struct copying *c, const struct copy_part *part, int 
 static int copy_result(struct copying *c, const struct copy_part *part, const struct batch *batch,
 		       const struct record_view *view, struct err *err)
 {
-	const struct relay_target to = copy_target_of(c, part);
+	struct relay_target to;
 	struct record record = *view->record;
 	int rc;
 
 	if (c->options.pipe)
-		return piping_add(c, view, err);
+		return piping_add(c, part, view, err);
+	to = copy_target_of(c, part, record.key);
 	if (record.timestamp == NO_TIMESTAMP)
 		record.timestamp = clock_wall_ms();
 	targets_note_expiry(c, part->topic->target, record.timestamp);
@@ -533,7 +580,7 @@ static bool copy_drops_tombstone(const struct copying *c, const struct copy_part
 	const struct record *r = view->record;
 
 	return part->topic->target->is_compacted && r->key.data && !r->value.data &&
-	       selector_match_key(c->options.selector, view, &(struct err){0}) != 0;
+	       !selector_excludes_key(c->options.selector, view);
 }
 
 /* 0, an error, or 1: nothing of the record was sent, and copying_may_take() has become false. */
@@ -580,7 +627,7 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct b
 	if (count == 0 && to_origin)
 		origin_note_excluded(c);
 	else if (count == 0 && copy_drops_tombstone(c, part, &view))
-		part->dropped_count++;
+		part->topic->target->harms.pending[HARM_DROPPED_TOMBSTONE]++;
 	if (count > 0 && to_origin)
 		rc = origin_route(c, part, &replay, err);
 	if (count > 0 && rc == 0)
@@ -650,7 +697,7 @@ static bool copy_takes_whole(const struct copying *c, const struct copy_part *pa
 	const struct copy_options *o = &c->options;
 	const struct batch *batch = &b->batch;
 
-	return !copy_may_be_slow(c) && !o->pipe && copy_target_of(c, part).partition >= 0 &&
+	return !copy_may_be_slow(c) && !o->pipe && copy_keeps_partition(part) &&
 	       batch->base_offset >= b->first_offset && b->end_offset <= part->end_offset &&
 	       batch->max_timestamp != NO_TIMESTAMP &&
 	       b->first_offset >= part->refused_end_offset &&
@@ -663,7 +710,7 @@ static bool copy_takes_whole(const struct copying *c, const struct copy_part *pa
 static int copy_whole(struct copying *c, struct copy_part *part, const struct reading *b,
 		      struct err *err)
 {
-	const struct relay_target to = copy_target_of(c, part);
+	const struct relay_target to = copy_target_of(c, part, SLICE_NULL);
 	const struct batch *batch = &b->batch;
 	bool has_first_timestamp = batch_is_producible(batch);
 	int rc = 0;
@@ -910,7 +957,8 @@ static int session_copy(struct copying *c, struct err *err)
 		const char *id = client_config_str(c->target.config, CC_TRANSACTIONAL_ID);
 
 		coord_prefetch(c->target.client, TO_TXN(str_of(id)));
-		coord_prefetch(c->target.client, TO_GROUP(c->group));
+		if (!c->options.avoids_group)
+			coord_prefetch(c->target.client, TO_GROUP(c->group));
 	}
 	c->reached_ms = clock_mono_ms();
 	if (rc == 0)
@@ -932,7 +980,9 @@ static void session_abort(struct copying *c)
 		if (!producer_is_in_doubt(c->producer))
 			outcome = rc == E_EXISTS ? COMMIT_DONE : COMMIT_FAILED;
 	}
-	if (!c->options.is_one_cluster && c->printed_count > 0 && !c->is_repetition_noted) {
+	/* Only offsets in the same transaction can tell what has become of the records. */
+	if (outcome == COMMIT_UNKNOWN && (!c->options.is_one_cluster || c->options.avoids_group) &&
+	    c->printed_count > 0 && !c->is_repetition_noted) {
 		c->is_repetition_noted = true;
 		copying_warn(c,
 			     "resuming may repeat up to %" PRId64 " record%s in the target, whose "
@@ -978,6 +1028,8 @@ static int session_run(struct copying *c, struct err *err)
 
 	if (rc == 0)
 		rc = plan_make(c, err);
+	if (rc == 0 && c->options.avoids_group)
+		targets_report_contents(c);
 	if (rc == 0)
 		rc = checkpoint_choose_group(c, err);
 	if (rc == 0)

@@ -9,11 +9,13 @@
  * Progress is kept in the offsets of a consumer group of the source cluster, and nowhere else:
  * after any failure or rebalance the copy resumes from what is committed there. Within a cluster,
  * records and offsets are committed in one transaction, so each record arrives exactly once.
- * Between clusters the offsets follow the records, so each arrives at least once. One thread. */
+ * Between clusters the offsets follow the records, so each arrives at least once. With
+ * options.avoids_group the offsets are kept in memory instead. One thread. */
 #ifndef KAVKA_CMD_COPY_COPYING_H
 #define KAVKA_CMD_COPY_COPYING_H
 
 #include "client/client.h"
+#include "client/producer/key_partition.h"
 #include "format/formatter.h"
 #include "pattern/filter.h"
 #include "range/place.h"
@@ -32,6 +34,7 @@ struct copy_options {
 	struct filter *origins;   /* those that a letter may name; NULL: any */
 	const char *group;        /* NULL: named after source and target */
 	const char *group_prefix; /* before that generated name; may be NULL */
+	bool avoids_group;        /* the source is only read, and the next run starts over */
 	bool is_one_cluster;      /* both configs are for the same one */
 	bool follows;             /* topics and partitions that appear later are copied too */
 	bool is_dry; /* nothing is changed; the counts are upper bounds of those of a run */
@@ -43,7 +46,8 @@ struct copy_options {
 	struct selector *selector; /* NULL: all records */
 	int64_t records_max;       /* -1: no limit */
 	int64_t transaction_records;
-	int64_t rate;                /* selected records per second; 0: no limit */
+	enum key_partitioner partitioner; /* for the records that do not keep their partition */
+	int64_t rate;                     /* selected records per second; 0: no limit */
 	const char *pipe;            /* a shell command that transforms the records; NULL: none */
 	struct formatter *formatter; /* of its input */
 	bool is_pipe_json;           /* its output is records as JSON, not values */

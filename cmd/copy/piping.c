@@ -40,16 +40,92 @@ struct pipe_run {
 	bool has_read_all;
 };
 
-int piping_add(struct copying *c, const struct record_view *v, struct err *err)
+/* Each key of the input has an entry with its partition, and one with -1 for a line that names
+ * none. */
+struct piped_key {
+	struct map_node node;
+	const struct copy_part *part;
+};
+
+/* ---- The command's input --------------------------------------------------------------------- */
+
+void piping_init(struct pipe_input *input)
 {
+	out_init(&input->text, SIZE_MAX / 2);
+	map_init(&input->keys);
+	arena_init(&input->arena);
+}
+
+void piping_reset(struct pipe_input *input)
+{
+	out_reset(&input->text);
+	map_fini(&input->keys);
+	map_init(&input->keys);
+	arena_reset(&input->arena);
+	input->tombstone_count = input->multiline_count = 0;
+}
+
+void piping_fini(struct pipe_input *input)
+{
+	out_fini(&input->text);
+	map_fini(&input->keys);
+	arena_fini(&input->arena);
+}
+
+/* Adds an entry without a `part` if there is none. */
+static struct piped_key *piped_key_of(struct pipe_input *input, int32_t partition, struct slice key)
+{
+	const int32_t head[] = {partition, key.data != NULL};
+	const size_t len = sizeof(head) + key.len;
+	char *name = arena_alloc(&input->arena, len);
+	struct piped_key *entry;
+	struct map_node *node;
+
+	memcpy(name, head, sizeof(head));
+	if (key.data)
+		memcpy(name + sizeof(head), key.data, key.len);
+	node = map_get(&input->keys, name, len);
+	if (node)
+		return CONTAINER_OF(node, struct piped_key, node);
+	entry = arena_zalloc(&input->arena, sizeof(*entry));
+	map_put(&input->keys, &entry->node, name, len);
+	return entry;
+}
+
+/* The record's text begins at `pos` of the input. */
+static void piping_track(struct copying *c, const struct copy_part *part, const struct record *r,
+			 size_t pos)
+{
+	struct harms *harms = &part->topic->target->harms;
+	struct pipe_input *input = &c->input;
+	const struct out *text = &input->text;
+
+	if (c->options.is_pipe_json) {
+		piped_key_of(input, part->index, r->key)->part = part;
+		if (r->key.data)
+			piped_key_of(input, -1, r->key)->part = part;
+		input->tombstone_count += r->key.data && !r->value.data;
+	} else if (!c->options.formatter->template) {
+		harms->pending[HARM_LOST_KEY] += r->key.data || r->header_count > 0;
+		harms->pending[HARM_TOMBSTONE_AS_TEXT] += !r->value.data;
+		if (text->len > pos && memchr(text->data + pos, '\n', text->len - pos - 1))
+			input->multiline_count++;
+	}
+}
+
+int piping_add(struct copying *c, const struct copy_part *part, const struct record_view *v,
+	       struct err *err)
+{
+	const size_t pos = c->input.text.len;
 	int rc;
 
-	print_capture(&c->input, NULL);
+	print_capture(&c->input.text, NULL);
 	rc = formatter_print(c->options.formatter, v, err);
 	print_capture(NULL, NULL);
 	if (rc < 0)
 		return err_add(err, rc, "%.*s-%d: offset %" PRId64, STR(v->topic), v->partition,
 			       v->record->offset);
+	piping_track(c, part, v->record, pos);
 	return 0;
 }
 
@@ -183,7 +259,7 @@ static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 		return err_set(err, rc, "--pipe: %s", uv_strerror(rc));
 	p->client = c->source.client;
 	p->drain_check.fire = input_resume;
-	p->unwritten = (struct str){(const char *)c->input.data, c->input.len};
+	p->unwritten = (struct str){(const char *)c->input.text.data, c->input.text.len};
 	uv_pipe_init(loop, &p->from, 0);
 	uv_signal_init(loop, &p->sigchld);
 	p->sigchld.data = p->to.data = p->from.data = p;
@@ -217,6 +293,7 @@ static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 static int send_line(struct copying *c, struct copy_target *to, struct str line, struct err *err)
 {
 	struct line_record record = {.partition = -1, .timestamp = -1};
+	const struct copy_part *from = NULL;
 	int rc = 0;
 
 	if (c->options.is_pipe_json)
@@ -231,11 +308,16 @@ static int send_line(struct copying *c, struct copy_target *to, struct str line,
 	if (rc < 0)
 		return rc;
 	c->printed_count++;
+	if (c->options.is_pipe_json)
+		from = piped_key_of(&c->input, record.partition, record.key)->part;
+	c->input.tombstone_count -= !record.value.data;
+	harms_add_output(c, to, SERDE_KEY, record.key);
+	harms_add_output(c, to, SERDE_VALUE, record.value);
 	targets_note_expiry(c, to, record.timestamp);
 	return producer_send_wait(c->producer,
 				  &(struct producer_record){
 					  .topic = to->name,
-					  .partition = -1,
+					  .partition = copying_place(c, from, to, record.key),
 					  .timestamp = record.timestamp,
 					  .key = record.key,
 					  .value = record.value,
@@ -258,6 +340,11 @@ static int send_lines(struct copying *c, const struct out *output, struct err *e
 		rc = send_line(c, to, (struct str){at, (size_t)(line_end - at)}, err);
 		at = line_end + 1;
 	}
+	if (to->is_compacted && c->input.tombstone_count > 0)
+		to->harms.pending[HARM_DROPPED_TOMBSTONE] += c->input.tombstone_count;
+	/* A command such as jq -c joins the lines again. */
+	if (c->printed_count > c->taken_count)
+		to->harms.pending[HARM_SPLIT_VALUE] += c->input.multiline_count;
 	return rc;
 }
 
@@ -266,7 +353,7 @@ int piping_run(struct copying *c, struct err *err)
 	struct pipe_run *p;
 	int rc;
 
-	if (c->input.len == 0)
+	if (c->input.text.len == 0)
 		return 0;
 	p = xcalloc(1, sizeof(*p));
 	out_init(&p->output, SIZE_MAX / 2);
@@ -283,7 +370,7 @@ int piping_run(struct copying *c, struct err *err)
 			     "(--max-messages limits the number of records)");
 	if (rc == 0)
 		rc = send_lines(c, &p->output, err);
-	out_reset(&c->input);
+	piping_reset(&c->input);
 	out_fini(&p->output);
 	free(p);
 	return rc;

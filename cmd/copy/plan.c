@@ -370,9 +370,11 @@ static int plan_targets(struct copying *c, struct err *err)
 /* The layout inferred from this session alone; the committed offsets may raise it. */
 static enum copy_layout plan_layout(const struct copying *c, const struct copy_topic *t)
 {
-	if (c->options.pipe || t->target->partition_count != t->part_count)
+	if ((c->options.pipe && !c->options.is_pipe_json) ||
+	    t->target->partition_count != t->part_count)
 		return LAYOUT_BY_KEY;
-	return t->target->is_created ? LAYOUT_MIRRORED : LAYOUT_KEPT;
+	/* Growing the target would move the keys that a command has changed. */
+	return t->target->is_created && !c->options.pipe ? LAYOUT_MIRRORED : LAYOUT_KEPT;
 }
 
 /* Adding partitions to a shared target would move the keys of the other sources. */

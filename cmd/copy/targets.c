@@ -11,7 +11,6 @@
 
 #include "transfer/conflict.h"
 
-#include <inttypes.h>
 #include <string.h>
 
 /* Whether `a` keeps or accepts more than `b`, by a config that both have. */
@@ -254,20 +253,18 @@ void targets_note_expiry(const struct copying *c, struct copy_target *target, in
 		copying_warn(c, "%s", warning.text);
 }
 
-void targets_report_tombstones(const struct copying *c)
+void targets_report_contents(const struct copying *c)
 {
-	for (size_t i = 0; i < c->known_count; i++) {
-		struct copy_target *target = c->known[i]->target;
+	for (size_t i = 0; i < c->plan_count; i++) {
+		struct copy_target *target = c->plan[i]->target;
 
-		if (target->dropped_count == 0 || target->is_tombstone_noted)
-			continue;
-		target->is_tombstone_noted = true;
-		copying_warn(c,
-			     "the filter has dropped %" PRId64 " tombstone%s, so deleted keys may "
-			     "remain in the compacted topic %.*s; to keep tombstones, filter with "
-			     "--jq 'nulls, (values | CONDITION)'",
-			     target->dropped_count, target->dropped_count == 1 ? "" : "s",
-			     STR(target->name));
+		if (target->had_records && !target->is_emptied && !target->is_restart_noted)
+			copying_warn(c,
+				     "%.*s is not empty, and --no-commit keeps no progress: the "
+				     "records of an earlier copy are repeated, unless --offset "
+				     "skips them",
+				     STR(target->name));
+		target->is_restart_noted = true;
 	}
 }
 

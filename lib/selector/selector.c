@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "selector/grep.h"
+#include "selector/jq_key.h"
 #include "selector/key_match.h"
 
 #include <stdlib.h>
@@ -25,6 +26,7 @@ struct selector {
 	struct header_condition *headers;
 	size_t header_count;
 	struct jq_program *jq; /* NULL: none */
+	bool is_jq_on_key;
 };
 
 static int selector_add_header(struct selector *s, const char *text, bool is_pattern,
@@ -70,6 +72,7 @@ static int selector_compile(struct selector *s, const struct selector_options *o
 		rc = selector_add_header(s, o->grep_headers[i], true, err);
 	if (rc == 0 && o->jq.expression)
 		rc = jq_program_new(&s->jq, &o->jq, err);
+	s->is_jq_on_key = rc == 0 && s->jq && jq_tests_only_key(o->jq.expression);
 	return rc;
 }
 
@@ -165,6 +168,14 @@ int selector_match_key(struct selector *s, const struct record_view *view, struc
 	if (s->exact_key)
 		rc = key_match_test(s->exact_key, view, err);
 	return rc > 0 ? selector_grep(s, s->key, SERDE_KEY, view, err) : rc;
+}
+
+bool selector_excludes_key(struct selector *s, const struct record_view *view)
+{
+	/* Then no other condition can have rejected it. */
+	if (s->is_jq_on_key && !s->value && s->header_count == 0)
+		return true;
+	return selector_match_key(s, view, &(struct err){0}) == 0;
 }
 
 struct str selector_stored_key(const struct selector *s)

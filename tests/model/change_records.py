@@ -6,6 +6,7 @@ import math
 import re
 import struct
 import uuid
+import zlib
 
 import tables
 from change import make_changes
@@ -57,7 +58,7 @@ SCHEMAS = {
 
 def records(history):
     history.advance(3, produce=3, transact=1, delete_records=1)
-    make_changes(history, [copy, produce, produce])
+    make_changes(history, [copy, repartition, produce, produce])
     history.system.start_registry()
     request("PUT", f"{history.system.registry_url}/config", {"compatibility": "NONE"})
     make_changes(history, [replay, replay, replay])
@@ -79,7 +80,8 @@ def written(c, count):
 
 def draw_input(c, pairs):
     """Gives the producer (key, value) pairs in some form. Returns what that form keeps of them."""
-    form = c.rng.choice(["delimiter", "properties", "json", "hex", "base64", "values", "keys"])
+    form = c.rng.choice(["delimiter", "properties", "json", "hex", "base64", "values", "keys",
+                         "field", "array"])
     lines = [f"{key or 'NULL'}:{value or 'NULL'}" for key, value in pairs]
     if form == "delimiter":
         c.add("--key-delimiter=:", "--null-marker=NULL")
@@ -94,6 +96,17 @@ def draw_input(c, pairs):
         encode = base64.b16encode if form == "hex" else base64.b64encode
         lines = ["\t".join(text(encode(field.encode())) if field else "-" for field in pair)
                  for pair in pairs]
+    elif form in ("field", "array"):
+        c.add("--key-field=user.id")
+        documents = [{"user": {"id": key and c.rng.choice([key, 2**63 - 1])}, "city": value}
+                     for key, value in pairs]
+        lines = [json.dumps(d, separators=",:" if form == "array" else None) for d in documents]
+        pairs = [(d["user"]["id"] and str(d["user"]["id"]), line)
+                 for d, line in zip(documents, lines)]
+        if form == "array":
+            c.add("--input=json-array")
+            c.stdin = json.dumps(documents, indent=c.rng.choice([None, 2]))
+            return pairs
     elif form == "keys":
         c.add("--tombstone")
         lines = [key or KEYS[0] for key, _ in pairs]
@@ -104,12 +117,14 @@ def draw_input(c, pairs):
         c.add("--key", KEYS[0])
         for _, value in pairs:
             c.add(option, argument(value))
-    c.stdin = "".join(line + c.rng.choice(["\n", "\r\n"]) for line in lines)
+    escaped, end = c.rng.choice([(r"\0", "\0"), (r"\x1e\n", "\x1e\n"), (";;", ";;")])
+    ends = [end] if lines and c.maybe(0.3, "--record-delimiter", escaped) else ["\n", "\r\n"]
+    c.stdin = "".join(line + c.rng.choice(ends) for line in lines)
     return pairs
 
 
 def failed_lines(result):
-    lists = " ".join(re.findall(r": lines? ([-\d, ]+)", result.stderr))
+    lists = " ".join(re.findall(r": (?:line|record|element)s? ([-\d, ]+)", result.stderr))
     ranges = [range(int(first), int(last or first) + 1)
               for first, last in re.findall(r"(\d+)-?(\d*)", lists)]
     return {row["line"] for row in result.rows if row.get("error")}.union(*ranges)
@@ -117,7 +132,8 @@ def failed_lines(result):
 
 @models("producer", "--topic --value --file --key --key-delimiter --header --partition --timestamp "
         "--tombstone --null-marker --input --reader-config --reader-property --partitioner "
-        "--transactional-id --transaction-records --sync --verbose")
+        "--transactional-id --transaction-records --sync --verbose --key-field "
+        "--record-delimiter --rate")
 def produce(c):
     """A compacted topic refuses the records without a key."""
     rng, is_compacted = c.rng, c.rng.random() < 0.6
@@ -132,6 +148,7 @@ def produce(c):
         partitioners = tables.completions("producer", "--partitioner", "")
         c.maybe(0.5, "--partitioner", rng.choice(partitioners))
     c.maybe(0.3, "--verbose")
+    c.maybe(0.2, "--rate=1000")
     invalid = [i for i, (key, _) in enumerate(pairs) if is_compacted and key is None]
     kept = [i for i in range(len(pairs)) if i not in invalid]
     if c.maybe(0.2, "--sync") and invalid:
@@ -217,7 +234,7 @@ def replay(c):
 
 
 @models("copy", "--offset --until --group --transaction-records --rate --key --grep --grep-key "
-        "--has-header --grep-header --jq")
+        "--has-header --grep-header --jq --no-commit")
 def copy(c):
     count = len(c.topic.partitions)
     if c.rng.random() < 0.3:
@@ -227,6 +244,8 @@ def copy(c):
     selection = random_filter(c.rng, c.topic.encoding)
     c.add(c.topic.name, c.name, *bounds, *selection.options)
     group = "copier" if c.maybe(0.3, "--group=copier") else f"kavka-copy.{c.topic.name}.{c.name}"
+    if group != "copier" and c.maybe(0.4, "--no-commit"):
+        group = c.name  # so only the target may change
     c.maybe(0.3, "--transaction-records=4")
     c.maybe(0.2, "--rate=10000")
     c.perform()
@@ -234,3 +253,19 @@ def copy(c):
     expect_written(c.system.read_target(c.name, count),
                    selection.select(c.topic.read(start, until, read_committed=True)))
     c.expect_effects({("topic", c.name): count}, lambda fact: c.name in fact or group in fact)
+
+
+@models("copy", "--partitioner")
+def repartition(c):
+    """librdkafka places a key by its CRC-32."""
+    source, count = f"{c.name}-source", c.rng.randint(2, 5)
+    c.system.create_topic(source, 1)
+    c.system.create_topic(c.name, count)
+    keys = [key.encode() for key in KEYS]
+    c.system.write(source, [(key, b"") for key in keys])
+    c.begin("copy")
+    c.add(source, c.name, "--partitioner=librdkafka", "--no-commit")
+    c.perform()
+    c.expect_status(True, [])
+    expect("partitions", sorted((m.key(), m.partition()) for m in written(c, count)),
+           sorted((key, zlib.crc32(key) % count) for key in keys))
