@@ -628,7 +628,12 @@ static int backup_cluster(struct backup *b, struct err *err)
 		rc = backup_state_read_defaults(&b->state, job->connection.client, &b->spec,
 						&job->run->arena, err);
 	if (rc == 0 && job->sections & JOB_GROUPS)
-		rc = backup_groups_read(job, &b->writer.store, &b->spec, &b->state, err);
+		rc = backup_groups_read(job, &b->writer.store, &b->spec, b->retention_ms, &b->state,
+					err);
+	if (rc == 0 && job->sections & SPEC_ACLS &&
+	    (!job->topics.included || b->spec.acl_count > 0))
+		rc = scram_users_read(&b->state.users, job->connection.client, &job->run->arena,
+				      err);
 	if (rc < 0)
 		return rc;
 	rc = backup_records(b, err);

@@ -1,10 +1,18 @@
 /* The group offsets that a backup saves. They replace those of the previous run, so an incomplete
- * list must not pass for a complete one. */
+ * list must not pass for a complete one.
+ *
+ * A group may have been deleted by accident, so its last offsets are kept for a while. It may also
+ * have been retired, so a restore takes them only if --group names it. */
 #include "cmd/backup/backup_int.h"
 
 #include "base/mem.h"
+#include "base/text_list.h"
 #include "client/admin/admin_group.h"
 #include "transfer/retry.h"
+
+/* Without --retention. Short-lived groups would otherwise accumulate forever. */
+#define GONE_RETENTION_MS (INT64_C(30) * 24 * 3600 * 1000)
+#define NAMES_SHOWN_MAX 5
 
 struct groups {
 	struct transfer_group *items;
@@ -15,6 +23,9 @@ struct saving {
 	struct job *job;
 	const struct store *store;
 	const struct spec *spec;
+	struct groups saved;      /* by earlier runs */
+	struct gone_offset *gone; /* owned */
+	size_t gone_count, gone_cap;
 };
 
 /* `run`: the earlier one that has saved the offset, or NULL if the cluster has it now. */
@@ -51,25 +62,45 @@ static void groups_add_wanted(const struct saving *s, const struct backup_run *r
 	}
 }
 
+static void gone_add(struct saving *s, struct gone_offset gone)
+{
+	s->gone = grow_array(s->gone, s->gone_count, &s->gone_cap, sizeof(gone));
+	s->gone[s->gone_count++] = gone;
+}
+
+/* The runs of deleted topics can be many. */
+static bool run_is_replaced(const struct saving *s, const struct backup_run *run)
+{
+	const struct manifest *m = &s->store->manifest;
+
+	for (size_t i = 0; i < m->topic_count; i++)
+		if (m->topics[i]->run == run && spec_find_topic(s->spec, m->topics[i]->name))
+			return true;
+	return false;
+}
+
 /* A group appears once for each run that has it. A run whose files are damaged has no offsets left
  * to lose, and must not stop the one that replaces it. */
-static struct groups groups_load_saved(const struct saving *s)
+static void groups_load_saved(struct saving *s)
 {
 	const struct manifest *m = &s->store->manifest;
 	struct arena *arena = &s->job->run->arena;
-	struct groups saved = {0};
 
 	for (size_t i = 0; i + 1 < m->run_count; i++) {
 		struct backup_state state;
 		struct err err = {0};
 		struct str text;
 
-		if (store_read_run(s->store, m->runs[i], BACKUP_STATE, arena, &text, &err) == 0 &&
-		    backup_state_parse(&state, text, arena, &err) == 0)
-			groups_add_wanted(s, m->runs[i],
-					  (struct groups){state.groups, state.group_count}, &saved);
+		if (!run_is_replaced(s, m->runs[i]) ||
+		    store_read_run(s->store, m->runs[i], BACKUP_STATE, arena, &text, &err) < 0 ||
+		    backup_state_parse(&state, text, arena, &err) < 0)
+			continue;
+		groups_add_wanted(s, m->runs[i], (struct groups){state.groups, state.group_count},
+				  &s->saved);
+		for (size_t j = 0; j < state.gone_count; j++)
+			if (offset_is_wanted(s, m->runs[i], &state.gone[j].at))
+				gone_add(s, state.gone[j]);
 	}
-	return saved;
 }
 
 /* Waits for the coordinators of these groups, which need not exist. */
@@ -114,7 +145,7 @@ static int groups_await_hidden(const struct saving *s, struct err *err)
 		return rc;
 	*err = (struct err){0};
 
-	struct groups saved = groups_load_saved(s);
+	const struct groups saved = s->saved;
 	struct str *names = arena_array(arena, saved.count + 1, sizeof(*names));
 
 	for (size_t i = 0; i < saved.count; i++)
@@ -122,29 +153,94 @@ static int groups_await_hidden(const struct saving *s, struct err *err)
 	return saved.count > 0 ? groups_probe(s->job, names, saved.count, err) : 0;
 }
 
-int backup_groups_read(struct job *job, const struct store *store, const struct spec *spec,
-		       struct backup_state *state, struct err *err)
+/* `groups` is sorted by name. */
+static bool groups_have_topic(struct groups groups, struct str name, struct str topic)
 {
-	const struct saving s = {.job = job, .store = store, .spec = spec};
+	const struct transfer_group *group =
+		groups.count > 0
+			? bsearch(&name, groups.items, groups.count, sizeof(*group), str_order)
+			: NULL;
+
+	for (size_t i = 0; group && i < group->count; i++)
+		if (str_eq(group->offsets[i].topic, topic))
+			return true;
+	return false;
+}
+
+/* Adds the saved group's offsets in the topics where it has none now. True if there are any. */
+static bool gone_add_group(struct saving *s, const struct transfer_group *group,
+			   struct groups current, int64_t now_ms)
+{
+	const size_t count = s->gone_count;
+	bool is_gone = false;
+
+	for (size_t i = 0; i < group->count; i++) {
+		const struct position *at = &group->offsets[i];
+
+		if (i == 0 || !str_eq(at->topic, at[-1].topic))
+			is_gone = !groups_have_topic(current, group->name, at->topic);
+		if (is_gone)
+			gone_add(s, (struct gone_offset){group->name, now_ms, *at});
+	}
+	return s->gone_count > count;
+}
+
+static void gone_update(struct saving *s, struct groups current, int64_t retention_ms)
+{
+	const int64_t now_ms = manifest_last_run(&s->store->manifest)->time_ms;
+	struct text_list names = text_list_of(&s->job->run->arena, ", ");
+	size_t kept = 0;
+	int64_t count = 0;
+
+	for (size_t i = 0; i < s->gone_count; i++)
+		if (now_ms - s->gone[i].gone_ms < retention_ms &&
+		    !groups_have_topic(current, s->gone[i].group, s->gone[i].at.topic))
+			s->gone[kept++] = s->gone[i];
+	s->gone_count = kept;
+	for (size_t i = 0; retention_ms > 0 && i < s->saved.count; i++)
+		if (gone_add_group(s, &s->saved.items[i], current, now_ms) &&
+		    count++ < NAMES_SHOWN_MAX)
+			text_list_add(&names, "%.*s", STR(s->saved.items[i].name));
+	if (count > 0)
+		output_note(s->job->run,
+			    "offsets of %s no longer exist (%s%s); they are kept for kavka restore "
+			    "--offsets-only --group",
+			    job_count_text(s->job, count, "group"), names.text,
+			    count > NAMES_SHOWN_MAX ? ", ..." : "");
+}
+
+int backup_groups_read(struct job *job, const struct store *store, const struct spec *spec,
+		       int64_t retention_ms, struct backup_state *state, struct err *err)
+{
+	struct saving s = {.job = job, .store = store, .spec = spec};
 	struct groups listed = {0}, wanted = {0};
 	struct str *share_groups;
 	size_t share_count = 0;
-	int rc = groups_await_hidden(&s, err);
+	int rc;
 
+	groups_load_saved(&s);
+	rc = groups_await_hidden(&s, err);
 	if (rc == 0)
 		rc = transfer_read_groups(job->connection.client, NULL, &job->run->arena,
 					  &listed.items, &listed.count, &share_groups, &share_count,
 					  err);
 	if (rc == 0) {
 		groups_add_wanted(&s, NULL, listed, &wanted);
+		gone_update(&s, wanted, retention_ms < 0 ? GONE_RETENTION_MS : retention_ms);
 	} else if (retry_is_transient(err)) {
 		report_stale_groups(job, err);
 		*err = (struct err){0};
 		job->has_stale_groups = true;
-		wanted = groups_load_saved(&s);
+		wanted = s.saved;
 	} else {
+		free(s.gone);
 		return rc;
 	}
+	if (s.gone_count > 0)
+		state->gone =
+			arena_memdup(&job->run->arena, s.gone, s.gone_count * sizeof(*s.gone));
+	state->gone_count = s.gone_count;
+	free(s.gone);
 	state->groups = wanted.items;
 	state->group_count = wanted.count;
 	if (share_count > 0)

@@ -81,9 +81,10 @@ MUST_USE int selection_drop_denied(struct job *job, const struct str *names,
 				   const struct str *targets, size_t count, struct err *err);
 
 /* Fills `state` with the group offsets in the topics of `spec`. If a coordinator is unavailable, it
- * reports that and takes those of the store's earlier runs. Waits. */
+ * reports that and takes those of the store's earlier runs. Offsets that the cluster has lost are
+ * kept apart for `retention_ms`; -1: a default. Waits. */
 MUST_USE int backup_groups_read(struct job *job, const struct store *store, const struct spec *spec,
-				struct backup_state *state, struct err *err);
+				int64_t retention_ms, struct backup_state *state, struct err *err);
 
 /* One line of --json or row of the table. */
 struct report_row {

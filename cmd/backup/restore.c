@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/units.h"
+#include "client/admin/admin.h"
 #include "client/admin/rights.h"
 #include "client/guard/guard.h"
 #include "output/print.h"
@@ -243,6 +244,18 @@ static bool restore_drop_rejected(struct restore *r, const struct spec_plan *pla
 	return true;
 }
 
+static void restore_note_acls(struct restore *r, struct spec_plan *plan)
+{
+	for (size_t i = 0; i < plan->change_count; i++) {
+		const struct spec_change *c = &plan->changes[i];
+
+		if (c->section != SPEC_ACLS || c->action != SPEC_CREATE)
+			continue;
+		output_note(r->job.run, "+ %s", spec_change_text(&plan->arena, c));
+		r->granted_count += c->acl->permission == ACL_ALLOW;
+	}
+}
+
 enum spec_step { STEP_CHECK, STEP_SHOW, STEP_APPLY };
 
 static int restore_spec(struct restore *r, const struct spec *spec, enum spec_step step,
@@ -265,6 +278,8 @@ static int restore_spec(struct restore *r, const struct spec *spec, enum spec_st
 		spec_print_messages(job->run->name, &plan.notes);
 	if (rc == 0 && step == STEP_APPLY)
 		rc = spec_apply(&plan, job->connection.client, NULL, err);
+	if (rc == 0 && step == STEP_APPLY)
+		restore_note_acls(r, &plan);
 	if (rc == 0 && step == STEP_SHOW && job->format == OUTPUT_JSON)
 		spec_plan_print_json(&plan, false);
 	else if (rc == 0 && step == STEP_SHOW && !output_is_quiet())
@@ -353,6 +368,22 @@ static int restore_plan(struct restore *r, enum spec_step step, struct err *err)
 	}
 }
 
+static int restore_check_users(struct restore *r, struct err *err)
+{
+	struct job *job = &r->job;
+	bool is_whole = !job->args->topic && !r->args->as;
+	const char *warning;
+	int rc;
+
+	if (!(job->sections & SPEC_ACLS) || r->other_count == 0)
+		return 0;
+	rc = scram_users_compare(&r->users, is_whole ? NULL : &r->others[r->other_count - 1],
+				 job->connection.client, &job->run->arena, &warning, err);
+	if (warning)
+		output_warn(job->run, "%s", warning);
+	return rc;
+}
+
 static int restore_check(struct restore *r, struct err *err)
 {
 	struct job *job = &r->job;
@@ -369,6 +400,8 @@ static int restore_check(struct restore *r, struct err *err)
 		rc = restore_plan(r, step, err);
 	if (rc == 0)
 		rc = restore_other_specs(r, step, err);
+	if (rc == 0)
+		rc = restore_check_users(r, err);
 	if (rc == 0 && job->args->dry_run)
 		rc = restore_validate(job, err);
 	return rc;
@@ -412,6 +445,34 @@ static int64_t restore_report_groups(struct restore *r)
 	return count;
 }
 
+static bool restore_is_in_place(const struct restore *r)
+{
+	struct metadata_response *m;
+
+	if (r->args->as || admin_metadata(r->job.connection.client, NULL, 0, &r->job.run->arena, &m,
+					  &(struct err){0}) < 0)
+		return false;
+	/* The cluster's id does not tell: it may have been rebuilt with the same one. */
+	for (int32_t i = 0; i < m->topics_count; i++) {
+		const struct backup_topic *t =
+			manifest_topic(&r->store.manifest, m->topics[i].name);
+
+		if (t && !uuid_is_zero(t->id) && uuid_eq(t->id, m->topics[i].topic_id))
+			return true;
+	}
+	return false;
+}
+
+static void restore_report_grants(const struct restore *r)
+{
+	if (r->granted_count > 0 && restore_is_in_place(r))
+		output_warn(r->job.run,
+			    "%s revoked since the backup %s granted again; review with kavka acls "
+			    "(--exclude acls restores none)",
+			    job_count_text(&r->job, r->granted_count, "ACL"),
+			    r->granted_count == 1 ? "is" : "are");
+}
+
 static void restore_report(struct restore *r)
 {
 	struct job *job = &r->job;
@@ -420,6 +481,7 @@ static void restore_report(struct restore *r)
 
 	report_outcomes(job);
 	restore_check_passed_over(r);
+	restore_report_grants(r);
 	for (size_t i = 0; i < r->source.topic_count; i++) {
 		const struct transfer_topic *t = restore_transfer_topic(r, i);
 

@@ -66,6 +66,39 @@ static void add_literals(struct restore *r, struct spec *spec, struct spec_acl b
 	}
 }
 
+static bool allows_restored_group(const struct restore *r, const struct acl *acl)
+{
+	struct acl filter = *acl;
+
+	if (acl->resource_type != ACL_GROUP || acl->permission != ACL_ALLOW)
+		return false;
+	filter.pattern_type = ACL_MATCH;
+	for (size_t i = 0; i < r->group_count; i++) {
+		filter.name = r->groups[i].name;
+		if (acl_filter_matches(&filter, acl) &&
+		    (r->args->groups.count == 0 || restore_names_group(r, filter.name)))
+			return true;
+	}
+	return false;
+}
+
+/* A group's ACLs reach beyond the restored topics, but its consumers need them. */
+static void note_group_acls(const struct restore *r, const struct spec *spec,
+			    const struct in_force *force)
+{
+	for (size_t i = 0; force->cluster.sections & SPEC_ACLS && i < spec->acl_count; i++) {
+		const struct spec_change change = {.section = SPEC_ACLS, .acl = &spec->acls[i].acl};
+
+		if (!bsearch(change.acl, force->acls, force->count, sizeof(*force->acls),
+			     acl_order) &&
+		    allows_restored_group(r, change.acl))
+			output_note(r->job.run,
+				    "%s is not restored with the group's offsets; add "
+				    "it with kavka acls",
+				    spec_change_text(&r->job.run->arena, &change));
+	}
+}
+
 static int narrow(struct restore *r, struct spec *spec, const struct in_force *force,
 		  struct err *err)
 {
@@ -151,6 +184,7 @@ int restore_limit_acls(struct restore *r, struct spec *whole, struct err *err)
 			continue;
 		if (whole && s->sections & SPEC_ACLS)
 			drop_superseded(whole, s);
+		note_group_acls(r, s, &force);
 		rc = narrow(r, s, &force, err);
 	}
 	spec_fini(&force.cluster);

@@ -36,6 +36,8 @@ struct restore {
 	size_t other_count;
 	struct transfer_group *groups; /* by name */
 	size_t group_count, group_cap;
+	struct scram_users users; /* of the newest run that has any */
+	int64_t granted_count;    /* Allow ACLs that were created */
 };
 
 /* The name that --as gives a topic. `ctx` is the job. */
@@ -59,6 +61,8 @@ void restore_check_passed_over(struct restore *r);
 /* The engine's view of source.topics[index], once it has planned. */
 const struct transfer_topic *restore_transfer_topic(const struct restore *r, size_t index);
 
+/* Whether --group names it. */
+bool restore_names_group(const struct restore *r, struct str name);
 /* Reads the runs of the selected topics into `configs`, `others` and `groups`. */
 MUST_USE int restore_read_runs(struct restore *r, struct err *err);
 /* Limits the ACLs of `others`, which have only their selected topics, and renames them. `whole` is

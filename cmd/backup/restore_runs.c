@@ -52,6 +52,29 @@ static void run_take_groups(struct restore *r, const struct backup_run *run,
 	}
 }
 
+bool restore_names_group(const struct restore *r, struct str name)
+{
+	for (unsigned i = 0; i < r->args->groups.count; i++)
+		if (str_is(name, r->args->groups.items[i]))
+			return true;
+	return false;
+}
+
+static void run_take_gone(struct restore *r, const struct backup_run *run,
+			  const struct backup_state *state)
+{
+	for (size_t i = 0; i < state->gone_count; i++) {
+		struct gone_offset *gone = &state->gone[i];
+
+		if (!restore_names_group(r, gone->group) || !topic_of_run(r, run, gone->at.topic))
+			continue;
+		r->groups =
+			grow_array(r->groups, r->group_count, &r->group_cap, sizeof(*r->groups));
+		r->groups[r->group_count++] = (struct transfer_group){
+			.name = gone->group, .offsets = &gone->at, .count = 1};
+	}
+}
+
 static int run_read(struct restore *r, const struct backup_run *run, struct err *err)
 {
 	struct spec *spec = &r->others[r->other_count++];
@@ -67,6 +90,9 @@ static int run_read(struct restore *r, const struct backup_run *run, struct err 
 	run_take_topics(r, run, spec, &state);
 	if (r->job.sections & JOB_GROUPS)
 		run_take_groups(r, run, &state);
+	run_take_gone(r, run, &state);
+	if (state.users.count > 0)
+		r->users = state.users;
 	return spec_select(spec, (r->job.sections & SPEC_ALL) | SPEC_TOPICS, NULL, err);
 }
 

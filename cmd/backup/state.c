@@ -4,11 +4,45 @@
 
 #include <inttypes.h>
 
-/* Stored as a default: release 0.5.0 ignores an unknown default, but refuses an unknown row. */
+/* Stored as defaults: release 0.5.0 ignores an unknown default, but refuses an unknown row. */
 #define EXCLUDED_NAME "kavka.exclude.topic"
+#define ROWS_NAME "kavka.rows"
+
+static void write_offset(const struct position *p, struct out *out)
+{
+	text_rows_put_str(out, p->topic);
+	out_printf(out, " %d %" PRId64, p->partition, p->offset);
+	text_rows_put_str(out, p->metadata);
+	out_byte(out, '\n');
+}
+
+static void write_nested(const struct backup_state *state, struct out *out)
+{
+	struct out rows;
+
+	out_init(&rows, SIZE_MAX / 2);
+	for (size_t i = 0; i < state->gone_count; i++) {
+		out_text(&rows, "gone");
+		text_rows_put_str(&rows, state->gone[i].group);
+		out_printf(&rows, " %" PRId64, state->gone[i].gone_ms);
+		write_offset(&state->gone[i].at, &rows);
+	}
+	for (size_t i = 0; i < state->users.count; i++) {
+		out_text(&rows, "user");
+		text_rows_put_str(&rows, state->users.names[i]);
+		out_byte(&rows, '\n');
+	}
+	if (rows.len > 0) {
+		out_text(out, "default " ROWS_NAME);
+		text_rows_put_str(out, (struct str){(const char *)rows.data, rows.len});
+		out_byte(out, '\n');
+	}
+	out_fini(&rows);
+}
 
 void backup_state_write(const struct backup_state *state, struct out *out)
 {
+	write_nested(state, out);
 	if (state->excluded) {
 		out_text(out, "default " EXCLUDED_NAME);
 		text_rows_put_str(out, str_of(state->excluded));
@@ -27,13 +61,8 @@ void backup_state_write(const struct backup_state *state, struct out *out)
 		text_rows_put_str(out, group->name);
 		out_byte(out, '\n');
 		for (size_t j = 0; j < group->count; j++) {
-			const struct position *p = &group->offsets[j];
-
 			out_text(out, "offset");
-			text_rows_put_str(out, p->topic);
-			out_printf(out, " %d %" PRId64, p->partition, p->offset);
-			text_rows_put_str(out, p->metadata);
-			out_byte(out, '\n');
+			write_offset(&group->offsets[j], out);
 		}
 	}
 }
@@ -48,6 +77,37 @@ static size_t count_rows(struct str text, const char *keyword)
 	return count;
 }
 
+static void parse_offset(struct position *p, struct text_rows *r)
+{
+	p->topic = text_rows_str(r);
+	p->partition = (int32_t)text_rows_int(r, 0, INT32_MAX);
+	p->offset = text_rows_int(r, 0, INT64_MAX);
+	p->metadata = text_rows_str(r);
+	p->leader_epoch = -1;
+}
+
+/* Skips unknown rows, so that later releases can add some. */
+static bool parse_nested(struct backup_state *state, struct str text, struct arena *arena)
+{
+	struct text_rows r = text_rows_of(arena, text);
+
+	state->gone = arena_array(arena, count_rows(text, "gone"), sizeof(*state->gone));
+	state->users.names = arena_array(arena, count_rows(text, "user"), sizeof(struct str));
+	state->gone_count = state->users.count = 0;
+	for (; text_rows_next(&r); r.fields.len = 0) {
+		if (text_rows_is(&r, "gone")) {
+			struct gone_offset *gone = &state->gone[state->gone_count++];
+
+			gone->group = text_rows_str(&r);
+			gone->gone_ms = text_rows_int(&r, 0, INT64_MAX);
+			parse_offset(&gone->at, &r);
+		} else if (text_rows_is(&r, "user")) {
+			state->users.names[state->users.count++] = text_rows_str(&r);
+		}
+	}
+	return !r.is_bad;
+}
+
 static void parse_default(struct backup_state *state, struct text_rows *r)
 {
 	struct transfer_config *config = &state->defaults.items[state->defaults.count];
@@ -57,17 +117,10 @@ static void parse_default(struct backup_state *state, struct text_rows *r)
 	config->is_inherited = true;
 	if (str_is(config->name, EXCLUDED_NAME))
 		state->excluded = config->value.data;
+	else if (str_is(config->name, ROWS_NAME))
+		r->is_bad |= !parse_nested(state, config->value, r->arena);
 	else
 		state->defaults.count++;
-}
-
-static void parse_offset(struct position *p, struct text_rows *r)
-{
-	p->topic = text_rows_str(r);
-	p->partition = (int32_t)text_rows_int(r, 0, INT32_MAX);
-	p->offset = text_rows_int(r, 0, INT64_MAX);
-	p->metadata = text_rows_str(r);
-	p->leader_epoch = -1;
 }
 
 int backup_state_parse(struct backup_state *out, struct str text, struct arena *arena,

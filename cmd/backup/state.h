@@ -4,14 +4,24 @@
 #ifndef KAVKA_CMD_BACKUP_STATE_H
 #define KAVKA_CMD_BACKUP_STATE_H
 
-#include "spec/spec.h"
+#include "spec/users.h"
 #include "transfer/targets.h"
+
+/* An offset that an earlier run has saved, of a group that now has none in that topic. */
+struct gone_offset {
+	struct str group;
+	int64_t gone_ms; /* when a run first missed it */
+	struct position at;
+};
 
 /* All memory is in the arena that filled it. */
 struct backup_state {
 	struct topic_configs defaults;
 	struct transfer_group *groups;
 	size_t group_count;
+	struct gone_offset *gone;
+	size_t gone_count;
+	struct scram_users users;
 	const char *excluded; /* --exclude-topic, unless the run has omitted other topics too */
 };
 

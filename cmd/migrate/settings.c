@@ -9,6 +9,7 @@
 #include "output/print.h"
 #include "spec/confine.h"
 #include "spec/protect.h"
+#include "spec/users.h"
 #include "transfer/retry.h"
 
 /* The source's other topics count as related unless they are excluded, since other runs may have
@@ -267,6 +268,25 @@ int settings_protect_late_topics(void *ctx, struct err *err)
 	return 0;
 }
 
+/* This does not fail --strict: the target may authenticate its users in another way. */
+static int settings_check_users(struct migrate *m, struct spec *spec, struct err *err)
+{
+	const struct spec *acls = m->args->topic ? spec : NULL;
+	const char *warning = NULL;
+	struct scram_users users;
+	int rc;
+
+	if (!(m->sections & SPEC_ACLS) || (acls && acls->acl_count == 0))
+		return 0;
+	rc = scram_users_read(&users, m->source.client, &spec->arena, err);
+	if (rc == 0)
+		rc = scram_users_compare(&users, acls, m->target.client, &spec->arena, &warning,
+					 err);
+	if (warning)
+		output_warn(m->run, "%s", warning);
+	return rc;
+}
+
 int settings_run(struct migrate *m, enum settings_step step, struct err *err)
 {
 	const struct spec_query query = {.sections = m->sections,
@@ -278,6 +298,8 @@ int settings_run(struct migrate *m, enum settings_step step, struct err *err)
 		return 0;
 	spec_init(&spec);
 	rc = spec_read(&spec, m->source.client, &query, err);
+	if (rc == 0 && step != SETTINGS_APPLY)
+		rc = settings_check_users(m, &spec, err);
 	if (rc == 0 && m->args->verify && spec.sections != 0)
 		rc = settings_report_surplus(m, &spec, err);
 	if (rc == 0 && spec.acl_count + spec.quota_count > 0 && !m->args->cluster_wide)

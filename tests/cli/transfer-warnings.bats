@@ -6,20 +6,6 @@
 load common
 load transfer
 
-# warns TEXT COMMAND...: it succeeds, and this is its only message.
-warns()
-{
-	run -0 --separate-stderr "${@:2}" --quiet
-	err_has "warning: $1"
-	[ "${#stderr_lines[@]}" = 1 ]
-}
-
-is_silent()
-{
-	run -0 "$@" --quiet
-	out ''
-}
-
 @test "copy: warns when it starts over into a target that has records" {
 	create a "$T"
 	is_silent a copy "$T" "$T-to" --group "$T"

@@ -88,3 +88,17 @@ outcomes()
 {
 	jq -r '.outcome // empty' <<<"$output" | xargs
 }
+
+# warns TEXT COMMAND...: it succeeds, and this is its only message.
+warns()
+{
+	run -0 --separate-stderr "${@:2}" --quiet
+	err_has "warning: $1"
+	[ "${#stderr_lines[@]}" = 1 ]
+}
+
+is_silent()
+{
+	run -0 "$@" --quiet
+	out ''
+}

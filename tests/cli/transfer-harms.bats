@@ -1,0 +1,163 @@
+#!/usr/bin/env bats
+# What copy, backup, restore and migrate keep or report: partitions, keys, groups, ACLs and users.
+# bats file_tags=slow
+
+# shellcheck disable=SC2154,SC2016  # stderr is set by bats; $key is jq's
+load common
+load transfer
+
+# keyed TOPIC PARTITIONS PARTITIONER: with 20 keys.
+keyed()
+{
+	a topics create "$1" -p "$2" --wait --if-not-exists
+	seq -f 'user%g:1' 20 | a producer "$1" -K: --partitioner "$3"
+}
+
+placed()
+{
+	a consumer "$1" --from-beginning -e -q -f '%k %p\n' | sort -u
+}
+
+@test "copy --no-commit: reads a read-only cluster, and warns of a target with records" {
+	export XDG_CONFIG_HOME=$PWD/config
+	create a "$T"
+	"$KAVKA_BIN" profile add prod -b "$BROKER" protect=read-only
+	set -- a copy "$T" "$T" --to "$OTHER"
+	run -4 "$@"
+	out_has --no-commit
+	is_silent "$@" --no-commit --dry-run
+	is_silent "$@" --no-commit
+	has b "$T" "1 2 3"
+	warns "$T is not empty" "$@" --no-commit --offset 2
+	has b "$T" "1 2 3 3"
+	b topics purge "$T" --yes
+	is_silent "$@" --no-commit
+	run -0 a groups list
+	[[ $output != *"$T"* ]]
+	run -2 "$@" --no-commit --group "$T"
+}
+
+@test "copy --no-commit: needs no group ACL, and a new plan repeats nothing" {
+	create a "$T-1"
+	a acls add --group "kavka-copy.$T" --resource-pattern-type prefixed --deny-principal 'User:*' \
+		--operation all
+	echo metadata.max.age.ms=100 >config
+	follow copy "$T-[0-9]" "$T" --no-commit --command-config config
+	wait_for 60 has a "$T" "1 2 3"
+	create a "$T-2"
+	add a "$T-1" 4 4
+	wait_for 60 has a "$T" "1 1 2 2 3 3 4"
+	[ ! -s copy.log ]
+}
+
+@test "copy --json --pipe: only an unchanged key keeps its partition" {
+	keyed "$T" 4 librdkafka
+	is_silent a copy "$T" "$T-same" --json --pipe cat --max-messages 7
+	is_silent a copy "$T" "$T-same" --json --pipe 'jq -c "{key, value}"'
+	[ "$(placed "$T-same")" = "$(placed "$T")" ]
+	is_silent a copy "$T" "$T-new" --json --pipe 'sed s/user/id/'
+	seq -f 'id%g:2' 20 | a producer "$T-new" -K:
+	[ "$(placed "$T-new" | wc -l)" = 20 ]
+}
+
+@test "copy --json --pipe: a copy that began by key goes on so" {
+	keyed "$T" 4 librdkafka
+	keyed "$T-to" 4 java
+	a copy "$T" "$T-to" --pipe 'sed d'
+	keyed "$T" 4 librdkafka
+	is_silent a copy "$T" "$T-to" --json --pipe cat
+	[ "$(placed "$T-to" | wc -l)" = 20 ]
+}
+
+@test "copy: warns if it repartitions with another hash than the source's" {
+	local name
+
+	keyed "$T" 4 librdkafka
+	keyed "$T-java" 4 java
+	for name in a b c; do
+		a topics create "$T-$name" -p 6 --wait
+	done
+	warns "$T-a got 20 records by Java's hash" a copy "$T" "$T-a"
+	err_has "--partitioner librdkafka"
+	is_silent a copy "$T-java" "$T-b"
+	is_silent a copy "$T" "$T-c" --partitioner librdkafka
+	keyed "$T-c" 6 librdkafka
+	[ "$(placed "$T-c" | wc -l)" = 20 ]
+}
+
+@test "copy --pipe: counts the keys, tombstones and line breaks that lines cannot carry" {
+	create a "$T"
+	set -- a copy "$T" "$T-to" --pipe cat
+	is_silent "$@"
+	a producer "$T" --value $'[1,\n2]'
+	warns "--pipe has split 1 value " "$@"
+	is_silent a copy "$T" "$T-joined" --pipe 'jq -c .'
+	add a "$T" 4 5 --key ann
+	warns "--pipe has dropped the key or headers of 2 records" a copy "$T" "$T-keys" --pipe 'jq -c .'
+	is_silent a copy "$T" "$T-values" --pipe cat --format '%s\n'
+	a producer "$T" --key ann --tombstone
+	warns "--pipe has passed 1 tombstone as" "$@"
+}
+
+@test "copy: counts the tombstones that a command drops, but not those of excluded keys" {
+	local name
+
+	for name in "$T" "$T-all" "$T-some"; do
+		a topics create "$name" -p 1 --wait --config cleanup.policy=compact
+	done
+	printf '%s\n' ann:7 bob:7 ann: bob: | a producer "$T" -K: --null-marker ''
+	is_silent a copy "$T" "$T-all" --json --pipe cat
+	warns "the filter has dropped 2" a copy "$T" "$T-some" --json --pipe 'jq -c "select(.value)"'
+	is_silent a copy "$T" "$T-key" --jq '$key == "ann"'
+	warns "the filter has dropped" a copy "$T" "$T-both" --jq '$key == "ann" and . > 5'
+}
+
+@test "backup: keeps a deleted group's offsets for --group, until --retention" {
+	create a "$T"
+	a groups reset "$T" --topic "$T" --to-offset 2 --execute
+	set -- a backup saved --topic "$T"
+	"$@"
+	a groups delete "$T"
+	run -0 "$@"
+	out_has "offsets of 1 group no longer exist ($T)"
+	run -0 "$@" --retention 1d
+	[[ $output != *"no longer"* ]]
+	run -5 a restore saved --offsets-only
+	cp -r saved expiring
+	a backup expiring --topic "$T" --retention 0s
+	run -5 a restore expiring --offsets-only --group "$T"
+	a restore saved --offsets-only --group "$T"
+	has a "$T" 3 --group "$T"
+
+	"$@"
+	a restore saved --offsets-only --group "$T"
+	has a "$T" '' --group "$T"
+}
+
+@test "restore and migrate name revoked ACLs, group ACLs and SCRAM users" {
+	local grant=(--allow-principal "User:$T" --operation read)
+
+	create a "$T"
+	a groups reset "$T" --topic "$T" --to-offset 2 --execute
+	echo secret >password
+	a users create "$T" --password-file password
+	a acls add --topic "$T" --group "$T" --allow-principal User:ANONYMOUS --operation all
+	a acls add --topic "$T" --group "$T" "${grant[@]}"
+	a backup saved
+
+	run -0 b restore saved --topic "$T"
+	out_has "+ acl allow User:$T Read on Topic $T"
+	out_has "User:$T Read on Group $T is not restored"
+	out_has "warning: the target lacks 1 SCRAM user ($T)"
+	[[ $output != *revoked* ]]
+	set -- a migrate --to "$OTHER" --topic "$T" --verify --strict
+	warns "the target lacks 1 SCRAM user ($T)" "$@"
+	b users create "$T" --password-file password
+	is_silent "$@"
+
+	a acls remove --force --topic "$T" "${grant[@]}"
+	a topics purge "$T" --yes
+	warns "1 ACL revoked since the backup is granted again" a restore saved --topic "$T"
+	run -0 a restore saved --topic "$T"
+	[[ $output != *acl* ]]
+}
