@@ -36,7 +36,7 @@ static bool guard_needs_brokers(struct client *c)
 	return !guard_find(c) && !c->meta.is_known && guard_list();
 }
 
-static bool guard_is_read_only(struct client *c)
+bool guard_is_read_only(struct client *c)
 {
 	return guard_find(c) && c->protection->level == PROTECT_READ_ONLY;
 }

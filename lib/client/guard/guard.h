@@ -51,6 +51,8 @@ void guard_install(const struct guard_ops *ops);
 
 /* Whether the guard would refuse a loss or prompt for it, so that a command need not prompt too. */
 bool guard_is_active(struct client *c);
+/* Whether it would refuse every change, as far as the metadata shows so far. */
+bool guard_is_read_only(struct client *c);
 /* Makes the next change need a confirmation even if it is no loss, because the user is being warned
  * of it. False if the cluster needs no confirmations. */
 bool guard_add_warning(struct client *c);
