@@ -1,24 +1,22 @@
 /* Checks whether a step is complete, by running commands and counting lines of their output. */
 #include "cmd/lab/lesson_int.h"
+#include "cmd/lab/lesson_tally.h"
 
-#define PCRE2_CODE_UNIT_WIDTH 8
-#include <pcre2.h>
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-#define KINDS_MAX 10000
 #define TEXT_BYTES_MAX (1 << 20)
-/* \1 to \9 of a pattern. */
-#define GROUPS_MAX 10
 
 /* The result of a check, for the placeholders {count}, {answer} and {1} to {9}. */
 struct seen {
 	struct arena *a;
-	unsigned count;
 	const char *answer;
-	const char *groups[GROUPS_MAX]; /* of the first line that matched */
+	/* The lines that the check counts, and those that report an error of Apache's tool. */
+	struct lesson_tally wanted, errors;
+	bool wants_failure, has_errors_on_stdout;
 };
 
 /* Expands the placeholders in `text`. */
@@ -35,10 +33,11 @@ static const char *filled(const struct seen *seen, const char *text, bool is_pat
 			out_printf(&out, is_pattern ? "\\Q%s\\E" : "%s", seen->answer);
 			text += 7;
 		} else if (!is_pattern && strncmp(text, "{count}", 7) == 0) {
-			out_printf(&out, "%u", seen->count);
+			out_printf(&out, "%" PRIu64, seen->wanted.count);
 			text += 6;
-		} else if (!is_pattern && group > 0 && group < GROUPS_MAX) {
-			out_text(&out, seen->groups[group] ? seen->groups[group] : "");
+		} else if (!is_pattern && group > 0 && group < TALLY_GROUPS_MAX) {
+			if (seen->wanted.groups[group])
+				out_text(&out, seen->wanted.groups[group]);
 			text += 2;
 		} else {
 			out_byte(&out, (uint8_t)*text);
@@ -49,61 +48,7 @@ static const char *filled(const struct seen *seen, const char *text, bool is_pat
 	return result;
 }
 
-/* ---- Lines -------------------------------------------------------------------------------- */
-
-static void groups_keep(struct seen *seen, struct str line, pcre2_match_data *match)
-{
-	PCRE2_SIZE *at = pcre2_get_ovector_pointer(match);
-	uint32_t count = pcre2_get_ovector_count(match);
-
-	for (uint32_t i = 0; i < MIN(count, (uint32_t)GROUPS_MAX); i++)
-		if (at[2 * i] != PCRE2_UNSET)
-			seen->groups[i] = arena_strndup(seen->a, line.data + at[2 * i],
-							at[2 * i + 1] - at[2 * i]);
-}
-
-static bool is_new_kind(struct str *kinds, unsigned *count, struct str line)
-{
-	for (unsigned i = 0; i < *count; i++)
-		if (str_eq(kinds[i], line))
-			return false;
-	if (*count < KINDS_MAX)
-		kinds[(*count)++] = line;
-	return true;
-}
-
-/* Counts the lines of `text` that match the pattern. */
-static void lines_count(struct seen *seen, const struct lesson_want *want, struct str text)
-{
-	const char *pattern = want->pattern ? filled(seen, want->pattern, true) : "";
-	struct str *kinds = want->is_of_kinds ? arena_array(seen->a, KINDS_MAX, sizeof(*kinds)) : 0;
-	pcre2_match_data *match;
-	unsigned kind_count = 0;
-	PCRE2_SIZE error_at;
-	pcre2_code *code;
-	int error;
-
-	code = pcre2_compile((PCRE2_SPTR)pattern, strlen(pattern), 0, &error, &error_at, NULL);
-	if (!code)
-		return;
-	match = pcre2_match_data_create_from_pattern(code, NULL);
-	while (text.len > 0) {
-		const char *end = memchr(text.data, '\n', text.len);
-		struct str line = {text.data, end ? (size_t)(end - text.data) : text.len};
-
-		text.data += line.len + (end != NULL);
-		text.len -= line.len + (end != NULL);
-		if (pcre2_match(code, (PCRE2_SPTR)line.data, line.len, 0, 0, match, NULL) < 0 ||
-		    (kinds && !is_new_kind(kinds, &kind_count, line)))
-			continue;
-		if (seen->count++ == 0)
-			groups_keep(seen, line, match);
-	}
-	pcre2_match_data_free(match);
-	pcre2_code_free(code);
-}
-
-static bool want_holds(const struct lesson_want *want, unsigned count)
+static bool want_holds(const struct lesson_want *want, uint64_t count)
 {
 	return want->how == WANT_AT_LEAST  ? count >= want->count
 	       : want->how == WANT_AT_MOST ? count <= want->count
@@ -146,20 +91,22 @@ static const struct {
 	 "^([\\w.]+Exception: .*)"},
 };
 
-/* Turns such an error into a failure, as the command reports it under kavka's name. */
-static void output_detect_failure(struct lesson_output *output, const char *tool, struct arena *a)
+static void seen_init_errors(struct seen *seen, const struct lesson_line *line)
 {
-	struct seen seen = {.a = a};
-	const char *message;
+	const char *pattern = NULL;
 
-	for (unsigned i = 0; i < ARRAY_LEN(apache_errors); i++)
-		if (word_in(apache_errors[i].tools, tool, strlen(tool)))
-			lines_count(&seen,
-				    &(struct lesson_want){.pattern = apache_errors[i].pattern},
-				    apache_errors[i].is_on_stdout ? output->text : output->error);
-	message = seen.groups[1];
-	if (!message)
-		return;
+	for (unsigned i = 0; line->is_apache && i < ARRAY_LEN(apache_errors); i++) {
+		if (word_in(apache_errors[i].tools, line->argv[1], strlen(line->argv[1]))) {
+			pattern = apache_errors[i].pattern;
+			seen->has_errors_on_stdout = apache_errors[i].is_on_stdout;
+		}
+	}
+	lesson_tally_init(&seen->errors, pattern, false);
+}
+
+/* Turns such an error into a failure, as the command reports it under kavka's name. */
+static void output_set_failure(struct lesson_output *output, const char *message)
+{
 	output->error = str_of(message);
 	if (strstr(message, "AuthorizationException"))
 		output->exit = EXIT_DENIED;
@@ -169,33 +116,84 @@ static void output_detect_failure(struct lesson_output *output, const char *tool
 		output->exit = EXIT_FAILED;
 }
 
+static int seen_take(void *ctx, struct str block, struct err *err)
+{
+	struct seen *seen = ctx;
+	int rc = seen->wants_failure ? 0 : lesson_tally_feed(&seen->wanted, block, err);
+
+	if (rc == 0 && seen->has_errors_on_stdout)
+		rc = lesson_tally_feed(&seen->errors, block, err);
+	return rc;
+}
+
+/* Runs the line, and counts its output, or its errors if it is meant to fail. */
+static int seen_count(struct seen *seen, const struct lesson_line *line,
+		      struct lesson_output *output, struct err *err)
+{
+	int rc;
+
+	seen_init_errors(seen, line);
+	rc = lesson_run_stream(line, seen_take, seen, seen->a, output, err);
+	if (rc == 0 && !seen->has_errors_on_stdout)
+		rc = lesson_tally_feed(&seen->errors, output->error, err);
+	if (rc == 0)
+		rc = lesson_tally_end(&seen->errors, err);
+	if (rc == 0 && output->exit == EXIT_OK && seen->errors.count > 0)
+		output_set_failure(output, arena_strdup(seen->a, seen->errors.groups[1]));
+	lesson_tally_fini(&seen->errors);
+	if (rc == 0 && seen->wants_failure && output->exit != EXIT_OK)
+		rc = lesson_tally_feed(&seen->wanted, output->error, err);
+	return rc < 0 ? rc : lesson_tally_end(&seen->wanted, err);
+}
+
+static int seen_count_bounded(struct seen *seen, struct lesson_line *line,
+			      struct lesson_output *output, struct err *err)
+{
+	const struct lesson_line probe = {.argv = lesson_line_bound(line, seen->a)};
+	int rc = probe.argv ? lesson_run_collect(&probe, seen->a, output, err) : 0;
+
+	if (rc == 0 && output->exit == EXIT_OK)
+		return seen_count(seen, line, output, err);
+	/* For Apache's consumer, a missing topic is an empty one. */
+	if (output->exit == EXIT_NOT_FOUND)
+		output->exit = EXIT_OK;
+	return rc;
+}
+
 /* Runs the check, and returns a sentence that describes its result. */
 static const char *check_run(const struct lesson_check *check, const struct lab *lab,
 			     const char *answer, struct arena *a, struct lesson_verdict *v)
 {
-	struct seen seen = {.a = a, .answer = answer};
+	const struct lesson_want *want = &check->want;
+	struct seen seen = {.a = a, .answer = answer, .wants_failure = want->how == WANT_FAILURE};
 	struct lesson_output output = {0};
 	struct lesson_line line;
 	struct err err = {0};
-	bool wants_failure = check->want.how == WANT_FAILURE;
+	const char *sentence;
 	int rc = lesson_line_parse(&line, a, lab, check->command, &err);
 
-	v->is_ok = false;
+	lesson_tally_init(&seen.wanted, want->pattern ? filled(&seen, want->pattern, true) : "",
+			  want->is_of_kinds);
 	if (rc == 0) {
-		lesson_line_adapt_to_check(&line, wants_failure, a);
-		rc = lesson_run_collect(&line, a, &output, &err);
+		lesson_line_adapt_to_check(&line, seen.wants_failure, a);
+		if (check->is_bounded && !seen.wants_failure)
+			rc = seen_count_bounded(&seen, &line, &output, &err);
+		else
+			rc = seen_count(&seen, &line, &output, &err);
 	}
-	if (rc == 0 && output.exit == EXIT_OK && line.is_apache)
-		output_detect_failure(&output, line.argv[1], a);
+	v->is_ok = false;
 	v->is_inconclusive = rc < 0 || !exit_is_conclusive(output.exit);
-	if (rc < 0)
-		return arena_printf(a, "%s: %s.", check->command, err_message(&err));
-	if (output.exit != EXIT_OK && !wants_failure)
-		return error_sentence(a, output.error);
-	if (output.exit != EXIT_OK || !wants_failure)
-		lines_count(&seen, &check->want, wants_failure ? output.error : output.text);
-	v->is_ok = want_holds(&check->want, seen.count);
-	return filled(&seen, v->is_ok ? check->found : check->otherwise, false);
+	v->has_outage |= v->is_inconclusive && output.exit != EXIT_DENIED;
+	if (rc < 0) {
+		sentence = arena_printf(a, "%s: %s.", check->command, err_message(&err));
+	} else if (output.exit != EXIT_OK && !seen.wants_failure) {
+		sentence = error_sentence(a, output.error);
+	} else {
+		v->is_ok = want_holds(want, seen.wanted.count);
+		sentence = filled(&seen, v->is_ok ? check->found : check->otherwise, false);
+	}
+	lesson_tally_fini(&seen.wanted);
+	return sentence;
 }
 
 /* Finds a choice by its text or its number. */

@@ -10,6 +10,7 @@
  *	lesson_policy.c	the commands and options that such a line may have
  *	lesson_run.c	runs it
  *	lesson_check.c	checks whether a step is complete
+ *	lesson_tally.h	counts the lines of a check's output
  *	lesson_progress.c the steps that were completed or skipped
  *	lesson_talk.c	the lesson in the terminal
  *	lessons/	the built-in lessons; man/kavka-lesson.5.in has the format */
@@ -49,6 +50,7 @@ struct lesson_check {
 	struct lesson_want want;
 	const char *found, *otherwise;
 	bool judges_answer; /* follows the question, and checks its answer */
+	bool is_bounded;    /* for grading: see lesson_line_bound() */
 };
 
 struct lesson_step {
@@ -152,6 +154,10 @@ MUST_USE int lesson_line_parse(struct lesson_line *out, struct arena *a, const s
  * the generated group that it leaves behind, and deprecation notices, which go to stdout. With
  * `wants_failure`, a producer gives up sooner. */
 void lesson_line_adapt_to_check(struct lesson_line *line, bool wants_failure, struct arena *a);
+/* Makes a consumer that starts at the beginning read exactly the records that exist: it neither
+ * waits for more, nor takes a slow broker for the end. Apache's would still wait for a missing
+ * topic: for that, returns the `argv` of a command that fails with EXIT_NOT_FOUND. Else NULL. */
+const char **lesson_line_bound(struct lesson_line *line, struct arena *a);
 /* The file with the credentials for a lesson's commands; NULL: the lab needs none. */
 const char *lesson_client_config(const struct lab *lab, bool is_teachers);
 /* `text` with every `mark` replaced. */
@@ -188,7 +194,14 @@ struct lesson_output {
 	struct str text, error; /* in the arena, NUL-terminated */
 };
 
-/* Runs it and captures its output. */
+/* Borrows the next block of standard output. An error terminates the command. */
+typedef int lesson_output_fn(void *ctx, struct str block, struct err *err);
+
+/* Runs it, and passes its standard output to `take` instead of `out`. E_TIMEOUT, E_TOO_LARGE for
+ * its standard error, -errno, or the error of `take`. */
+MUST_USE int lesson_run_stream(const struct lesson_line *line, lesson_output_fn *take, void *ctx,
+			       struct arena *a, struct lesson_output *out, struct err *err);
+/* Runs it and captures its output, for display. `error` says if `text` is truncated. */
 MUST_USE int lesson_run_collect(const struct lesson_line *line, struct arena *a,
 				struct lesson_output *out, struct err *err);
 
@@ -198,6 +211,7 @@ struct lesson_verdict {
 	bool is_ok;
 	bool is_unanswered;   /* only the question is left */
 	bool is_inconclusive; /* a check could not inspect the cluster */
+	bool has_outage;      /* nor was it denied, even if it passed by expecting a failure */
 	const char *found;    /* sentences, in the arena */
 };
 

@@ -497,3 +497,50 @@ void lesson_line_adapt_to_check(struct lesson_line *line, bool wants_failure, st
 		argv[i + 1] = consumer_option_renamed(a, line->argv[i]);
 	line->argv = argv;
 }
+
+/* `argv` with --exit, and either without the options `names`, or with only those. Each has a
+ * value. */
+static const char **argv_with_exit(struct arena *a, const char **argv, const char *names,
+				   bool keeps_named)
+{
+	const char **result, **next;
+	bool is_value = false;
+	size_t count = 2;
+
+	while (argv[count])
+		count++;
+	next = result = arena_array(a, count + 2, sizeof(*argv));
+	for (size_t i = 0; i < count; i++) {
+		const bool is_name = word_in(names, argv[i], strcspn(argv[i], "="));
+
+		if (i < 2 || (is_name || is_value) == keeps_named)
+			*next++ = argv[i];
+		is_value = is_name && !strchr(argv[i], '=');
+	}
+	*next = "--exit";
+	return result;
+}
+
+static bool argv_has(const char **argv, const char *words)
+{
+	for (; *argv; argv++)
+		if (word_in(words, *argv, strcspn(*argv, "=")))
+			return true;
+	return false;
+}
+
+const char **lesson_line_bound(struct lesson_line *line, struct arena *a)
+{
+	const char **argv = line->argv, **probe;
+
+	if (!word_in("consumer kafka-console-consumer", argv[1], strlen(argv[1])) ||
+	    !argv_has(argv, "--from-beginning beginning earliest"))
+		return NULL;
+	line->argv = argv_with_exit(a, argv, "--timeout-ms", false);
+	if (!line->is_apache || !argv_has(argv, "--topic"))
+		return NULL;
+	probe = argv_with_exit(a, argv, "--bootstrap-server --command-config --topic --partition",
+			       true);
+	probe[1] = "consumer";
+	return probe;
+}

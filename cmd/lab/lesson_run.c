@@ -1,5 +1,5 @@
-/* Runs a lesson's commands as child processes. Their input and captured output are in-memory files,
- * because a pipe would have to be serviced while the child runs. */
+/* Runs a lesson's commands as child processes. Their input and standard error are in-memory files,
+ * so that only one pipe has to be serviced while the child runs. */
 #include "cmd/lab/lesson_int.h"
 
 #include "base/memory_file.h"
@@ -13,6 +13,7 @@
 /* The time limit of a command whose output is captured. */
 #define COLLECT_SECONDS_MAX 60
 #define COLLECT_BYTES_MAX (16 << 20)
+#define BLOCK_BYTES (64 << 10)
 
 int lesson_run_start(const struct lesson_line *line, struct subprocess_options options,
 		     struct subprocess *out, struct err *err)
@@ -91,40 +92,89 @@ int lesson_run_here(const struct lesson_line *line)
 	return EXIT_FAILED;
 }
 
-static struct str file_text(int fd, struct arena *a)
+static int error_read(int fd, struct arena *a, struct str *out, struct err *err)
 {
-	off_t size = MIN(lseek(fd, 0, SEEK_END), COLLECT_BYTES_MAX);
-	char *data = arena_zalloc(a, (size_t)MAX(size, 0) + 1);
-	ssize_t len = pread(fd, data, (size_t)MAX(size, 0), 0);
+	const off_t size = lseek(fd, 0, SEEK_END);
+	char *data;
 
-	return (struct str){data, len > 0 ? (size_t)len : 0};
+	if (size > COLLECT_BYTES_MAX)
+		return err_set(err, E_TOO_LARGE, "the command printed more than %d MiB of errors",
+			       COLLECT_BYTES_MAX >> 20);
+	data = arena_zalloc(a, (size_t)MAX(size, 0) + 1);
+	if (size < 0 || pread(fd, data, (size_t)size, 0) < 0)
+		return err_sys(err, -errno, "cannot read the command's errors");
+	*out = (struct str){data, (size_t)size};
+	return 0;
+}
+
+static int pipe_drain(int fd, lesson_output_fn *take, void *ctx, struct err *err)
+{
+	char block[BLOCK_BYTES];
+	int rc = 0;
+
+	while (rc == 0) {
+		const ssize_t len = read(fd, block, sizeof(block));
+
+		if (len == 0)
+			break;
+		if (len > 0)
+			rc = take(ctx, (struct str){block, (size_t)len}, err);
+		else if (errno != EINTR)
+			rc = err_sys(err, -errno, "cannot read the command's output");
+	}
+	return rc;
+}
+
+int lesson_run_stream(const struct lesson_line *line, lesson_output_fn *take, void *ctx,
+		      struct arena *a, struct lesson_output *out, struct err *err)
+{
+	const int error_fd = memory_file(NULL, 0);
+	const struct subprocess_options options = {
+		.stdio = {SUBPROCESS_NULL, SUBPROCESS_PIPE, error_fd},
+		.alarm_s = COLLECT_SECONDS_MAX,
+	};
+	struct subprocess child;
+	int rc;
+
+	*out = (struct lesson_output){.exit = EXIT_FAILED};
+	if (error_fd < 0)
+		return err_sys(err, -errno, "cannot capture the command's output");
+	rc = lesson_run_start(line, options, &child, err);
+	if (rc == 0) {
+		rc = pipe_drain(child.pipes[STDOUT_FILENO], take, ctx, err);
+		if (rc < 0)
+			kill(child.pid, SIGKILL);
+		close(child.pipes[STDOUT_FILENO]);
+		out->exit = subprocess_wait(child.pid, NULL);
+	}
+	if (rc == 0)
+		rc = error_read(error_fd, a, &out->error, err);
+	close(error_fd);
+	if (out->exit == 128 + SIGALRM)
+		return err_set(err, E_TIMEOUT, "the command timed out after %d s",
+			       COLLECT_SECONDS_MAX);
+	return out->exit < 0 ? err_sys(err, out->exit, "cannot wait for the command") : rc;
+}
+
+static int collect_block(void *ctx, struct str block, struct err *err)
+{
+	(void)err;
+	out_bytes(ctx, block.data, block.len);
+	return 0;
 }
 
 int lesson_run_collect(const struct lesson_line *line, struct arena *a, struct lesson_output *out,
 		       struct err *err)
 {
-	int text_fd = memory_file(NULL, 0), error_fd = memory_file(NULL, 0);
-	const struct subprocess_options options = {
-		.stdio = {SUBPROCESS_NULL, text_fd, error_fd},
-		.alarm_s = COLLECT_SECONDS_MAX,
-	};
+	struct out text;
 	int rc;
 
-	if (text_fd < 0 || error_fd < 0)
-		rc = err_sys(err, -errno, "cannot capture the command's output");
-	else
-		rc = run_to_end(line, options, err);
-	*out = (struct lesson_output){.exit = rc};
-	if (rc >= 0) {
-		out->text = file_text(text_fd, a);
-		out->error = file_text(error_fd, a);
-	}
-	if (text_fd >= 0)
-		close(text_fd);
-	if (error_fd >= 0)
-		close(error_fd);
-	if (rc == 128 + SIGALRM)
-		return err_set(err, E_TIMEOUT, "the command timed out after %d s",
-			       COLLECT_SECONDS_MAX);
-	return MIN(rc, 0);
+	out_init(&text, COLLECT_BYTES_MAX);
+	rc = lesson_run_stream(line, collect_block, &text, a, out, err);
+	out->text = str_dup(a, (struct str){text.data ? (char *)text.data : "", text.len});
+	if (rc == 0 && text.failed)
+		out->error = str_of(arena_printf(a, "%sThe output is truncated to %d MiB.\n",
+						 out->error.data, COLLECT_BYTES_MAX >> 20));
+	out_fini(&text);
+	return rc;
 }
