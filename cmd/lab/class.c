@@ -45,8 +45,7 @@ static const struct {
 
 /* ---- The roster --------------------------------------------------------------------------- */
 
-/* Serializes the commands that change a class, until this process exits. */
-static int roster_lock(const struct lab *lab, struct err *err)
+int class_lock(const struct lab *lab, struct err *err)
 {
 	const char *path = lab_path(lab, "secure");
 	int fd;
@@ -64,7 +63,7 @@ bool class_has_students(const struct lab *lab)
 	return lab->is_secure && access(lab_path(lab, ROSTER_FILE), F_OK) == 0;
 }
 
-static int roster_load(struct roster *roster, const struct lab *lab, struct err *err)
+int roster_load(struct roster *roster, const struct lab *lab, struct err *err)
 {
 	const char *path = lab_path(lab, ROSTER_FILE);
 	struct arena *a = lab->arena;
@@ -138,28 +137,77 @@ static const char *student_prefix(struct arena *a, const struct student *student
 /* How a row of a list is recognized as an enrolled student. Every rule requires the same name: an
  * id or an address may be a team's, a parent's or a placeholder, so it only tells namesakes apart.
  * Each rule is applied to all rows before the next, so that their order does not matter. */
-enum match_rule { MATCH_IDS, MATCH_PERSONAL_IDS, MATCH_NAME, MATCH_LEGACY_NAME, MATCH_RULE_COUNT };
+enum match_rule { MATCH_IDS, MATCH_PERSONAL_IDS, MATCH_NAME, MATCH_RULE_COUNT };
 
-/* Marks the row's student, among those whom no other row has matched. Returns the user, or NULL. */
-static const char *roster_match(struct roster *roster, struct props *stored,
-				const struct class_names *names, unsigned row, enum match_rule rule)
+/* Marks and returns the row's student, among those whom no other row has matched, or NULL. */
+static struct student *roster_match(struct roster *roster, struct props *stored, const char *name,
+				    struct class_ids ids, enum match_rule rule)
 {
-	const char *name = rule == MATCH_LEGACY_NAME ? names->legacy_items[row] : names->items[row];
-	const struct class_ids ids = names->ids[row];
-
 	for (unsigned i = 0; name && i < roster->count; i++) {
 		struct student *student = &roster->students[i];
 
 		if (student->is_listed || strcmp(student->name, name) != 0 ||
 		    class_ids_conflict(stored, student->user, ids))
 			continue;
-		if (rule >= MATCH_NAME ||
+		if (rule == MATCH_NAME ||
 		    class_ids_match(stored, student->user, ids, rule == MATCH_PERSONAL_IDS)) {
 			student->is_listed = true;
-			return student->user;
+			return student;
 		}
 	}
 	return NULL;
+}
+
+/* Finds the students of the rows that have none yet, by the names `enrolled_as`. */
+static void roster_match_rows(struct roster *roster, struct props *stored,
+			      const struct class_names *names, const char **enrolled_as,
+			      struct student **students)
+{
+	for (enum match_rule rule = 0; rule < MATCH_RULE_COUNT; rule++)
+		for (unsigned i = 0; i < names->count; i++)
+			if (!students[i])
+				students[i] = roster_match(roster, stored, enrolled_as[i],
+							   names->ids[i], rule);
+}
+
+/* Whether the unmatched students were enrolled from this misreading. A garbled name proves it. One
+ * that has only lost a column may be another person's, so most of them must agree. */
+static bool roster_was_misread(const struct roster *roster, const struct class_names *names,
+			       const char **misread)
+{
+	unsigned unmatched_count = 0, found_count = 0;
+
+	for (const struct student *s = roster->students; s < roster->students + roster->count;
+	     s++) {
+		unmatched_count += !s->is_listed;
+		for (unsigned i = 0; !s->is_listed && i < names->count; i++) {
+			if (!misread[i] || strcmp(misread[i], s->name) != 0)
+				continue;
+			if (!class_is_ascii(s->name) && !strstr(names->items[i], s->name))
+				return true;
+			found_count++;
+			break;
+		}
+	}
+	return found_count > 1 && 2 * found_count > unmatched_count;
+}
+
+/* Matches and renames the students who were enrolled in the wrong encoding. */
+static void roster_correct(struct roster *roster, struct props *stored,
+			   const struct class_names *names, struct student **students)
+{
+	struct student **before = arena_memdup(&stored->arena, (void *)students,
+					       names->count * sizeof(struct student *));
+
+	for (const struct class_misreading *m = names->misreadings; m; m = m->next)
+		if (roster_was_misread(roster, names, m->items))
+			roster_match_rows(roster, stored, names, m->items, students);
+	for (unsigned i = 0; i < names->count; i++) {
+		if (students[i] && !before[i]) {
+			students[i]->former_name = students[i]->name;
+			students[i]->name = names->items[i];
+		}
+	}
 }
 
 static int roster_add(struct roster *roster, struct arena *a, const char *name, struct err *err)
@@ -184,30 +232,32 @@ static int roster_add(struct roster *roster, struct arena *a, const char *name, 
 	return 0;
 }
 
-/* Adds the students who are new, and saves the ids of all. */
-static int roster_merge(struct roster *roster, const struct run *run, const struct lab *lab,
+/* Adds the students who are new, and sets the ids of all in `stored`. Writes nothing. */
+static int roster_merge(struct roster *roster, struct props *stored, struct run *run,
 			const struct class_names *names, struct err *err)
 {
-	const char **users = arena_array(lab->arena, names->count, sizeof(*users));
-	struct props stored;
-	int rc = class_ids_load(&stored, lab, err);
+	struct student **students =
+		arena_array(&run->arena, names->count, sizeof(struct student *));
 
-	for (enum match_rule rule = 0; rule < MATCH_RULE_COUNT; rule++)
-		for (unsigned i = 0; i < names->count; i++)
-			if (!users[i])
-				users[i] = roster_match(roster, &stored, names, i, rule);
-	for (unsigned i = 0; i < names->count && rc == 0; i++) {
-		if (!users[i]) {
-			rc = roster_add(roster, lab->arena, names->items[i], err);
-			users[i] = roster->students[roster->count - 1].user;
+	roster_match_rows(roster, stored, names, names->items, students);
+	roster_correct(roster, stored, names, students);
+	roster_match_rows(roster, stored, names, names->legacy_items, students);
+	for (unsigned i = 0; i < names->count; i++) {
+		const struct student *student = students[i];
+
+		if (!student) {
+			int rc = roster_add(roster, &run->arena, names->items[i], err);
+
+			if (rc < 0)
+				return rc;
+			student = &roster->students[roster->count - 1];
 		}
-		if (rc == 0)
-			class_ids_set(&stored, run, users[i], names->ids[i]);
+		if (student->former_name)
+			output_note(run, "the name of %s changes from %s to %s", student->user,
+				    student->former_name, student->name);
+		class_ids_set(stored, run, student->user, names->ids[i]);
 	}
-	if (rc == 0)
-		rc = class_ids_save(&stored, lab, err);
-	props_fini(&stored);
-	return rc;
+	return 0;
 }
 
 /* A student who has left keeps access, and one whose name was corrected now has two users. */
@@ -424,7 +474,8 @@ int class_enrol(struct run *run, const struct lab *lab, const struct class_names
 		unsigned *count, struct err *err)
 {
 	struct roster roster = {0}, added;
-	int rc = roster_lock(lab, err);
+	struct props ids;
+	int rc = class_lock(lab, err);
 	unsigned first;
 
 	if (rc == 0)
@@ -432,21 +483,20 @@ int class_enrol(struct run *run, const struct lab *lab, const struct class_names
 	if (rc != 0)
 		return rc;
 	first = roster.count;
-	rc = roster_merge(&roster, run, lab, names, err);
-	if (rc == 0 && names->header)
-		output_note(run, "the list has a header, which is not enrolled: %s", names->header);
-	if (rc == 0 && names->may_have_header)
-		output_note(run,
-			    "'%s' is enrolled, but may be a header: if so, title the column of "
-			    "names 'Name', and repeat the command",
-			    names->items[0]);
+	rc = class_ids_load(&ids, lab, err);
+	if (rc == 0)
+		rc = roster_merge(&roster, &ids, run, names, err);
+	if (rc == 0)
+		rc = class_ids_save(&ids, lab, err);
+	props_fini(&ids);
 	if (rc == 0)
 		roster_note_unlisted(&roster, run);
 	*count = roster.count;
 	added = (struct roster){roster.students + first, roster.count - first};
-	if (rc < 0 || added.count == 0)
+	if (rc < 0)
 		return rc;
-	rc = enrol_in_cluster(lab, &added, err);
+	if (added.count > 0)
+		rc = enrol_in_cluster(lab, &added, err);
 	if (rc == 0)
 		rc = enrol_files(lab, &added, err);
 	if (rc == 0)
@@ -458,7 +508,7 @@ int class_idle_student(const struct lab *lab, struct student *out, struct err *e
 {
 	const char *path = lab_path(lab, IDLE_FILE), *password;
 	struct props saved;
-	int rc = roster_lock(lab, err);
+	int rc = class_lock(lab, err);
 
 	props_init(&saved);
 	if (rc == 0 && access(path, F_OK) == 0)
@@ -546,6 +596,62 @@ static void student_json_open(struct json_out *j, struct arena *a, const struct 
 	json_out_text(j, "prefix", student_prefix(a, student));
 }
 
+static void student_json_ids(struct json_out *j, struct arena *a, struct class_ids ids)
+{
+	json_out_text(j, "id", class_ids_number(ids));
+	json_out_text(j, "email", class_ids_email(ids, a));
+	class_ids_json(j, ids);
+}
+
+static const char *preview_status(const struct student *student, bool is_new)
+{
+	if (is_new)
+		return "new";
+	if (student->former_name)
+		return "renamed";
+	return student->is_listed ? "enrolled" : "unlisted";
+}
+
+int class_enrol_preview(struct run *run, const struct lab *lab, const struct class_names *names,
+			enum output_format format, struct err *err)
+{
+	static const char *const titles[] = {"USER", "NAME", "ID", "EMAIL", "STATUS"};
+	struct arena *a = &run->arena;
+	struct roster roster;
+	struct props stored;
+	struct grid grid;
+	int rc = roster_load(&roster, lab, err);
+	const unsigned first_new = roster.count;
+
+	if (rc < 0)
+		return rc;
+	rc = class_ids_load(&stored, lab, err);
+	if (rc == 0)
+		rc = roster_merge(&roster, &stored, run, names, err);
+	grid_init(&grid, a, titles, ARRAY_LEN(titles));
+	for (unsigned i = 0; i < roster.count && rc == 0; i++) {
+		const struct student *student = &roster.students[i];
+		const struct class_ids ids = class_ids_get(&stored, a, student->user);
+		const char *status = preview_status(student, i >= first_new);
+		struct json_out j = {0};
+
+		if (format != OUTPUT_JSON) {
+			grid_add(&grid, student->user, student->name, class_ids_number(ids),
+				 class_ids_email(ids, a), status);
+			continue;
+		}
+		student_json_open(&j, a, student);
+		student_json_ids(&j, a, ids);
+		json_out_text(&j, "status", status);
+		json_out_close(&j, '}');
+		print_byte('\n');
+	}
+	if (rc == 0 && format != OUTPUT_JSON)
+		grid_print(&grid);
+	props_fini(&stored);
+	return rc;
+}
+
 /* Quoted, because an interactive zsh does not take '#' for a comment. */
 static void invite_heading(const struct student *student)
 {
@@ -561,8 +667,11 @@ static int invite_print(struct run *run, const struct lab *lab, const struct ros
 			enum output_format format, struct err *err)
 {
 	struct class_login login = {.servers = lab_bootstrap(lab)};
-	int rc = secure_authority(lab, &login.authority, err);
+	struct props ids;
+	int rc = class_ids_load(&ids, lab, err);
 
+	if (rc == 0)
+		rc = secure_authority(lab, &login.authority, err);
 	for (unsigned i = 0; i < roster->count && rc == 0; i++) {
 		const struct student *student = &roster->students[i];
 		struct json_out j = {0};
@@ -583,9 +692,11 @@ static int invite_print(struct run *run, const struct lab *lab, const struct ros
 		student_json_open(&j, &run->arena, student);
 		json_out_text(&j, "password", student->password);
 		json_out_text(&j, "command", command);
+		student_json_ids(&j, &run->arena, class_ids_get(&ids, &run->arena, student->user));
 		json_out_close(&j, '}');
 		print_byte('\n');
 	}
+	props_fini(&ids);
 	return rc;
 }
 
@@ -645,7 +756,7 @@ int lab_password_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = class_open(&lab, run, args, &err);
 	if (rc == 0)
-		rc = roster_lock(&lab, &err);
+		rc = class_lock(&lab, &err);
 	if (rc == 0)
 		rc = class_choose(run, 0, &lab, &chosen, &err);
 	if (rc == 0 && chosen.count == 1)
@@ -707,7 +818,7 @@ int lab_limit_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = class_open(&lab, run, data, &err);
 	if (rc == 0)
-		rc = roster_lock(&lab, &err);
+		rc = class_lock(&lab, &err);
 	if (rc == 0)
 		rc = class_choose(run, 1, &lab, &chosen, &err);
 	if (rc == 0)

@@ -7,12 +7,12 @@
  * A student's machine trusts an assignment no more than a lesson file: it is never more than input
  * to lesson_parse(), and its name is never a path. */
 #include "cmd/cli/connection/properties.h"
-#include "cmd/lab/class_int.h"
-#include "cmd/lab/lesson_int.h"
+#include "cmd/lab/class_grade.h"
 #include "cmd/lab/secure.h"
 
 #include "base/order.h"
 #include "base/text_file.h"
+#include "base/text_list.h"
 #include "client/admin/acls.h"
 #include "client/admin/admin.h"
 #include "client/admin/topics.h"
@@ -277,9 +277,62 @@ static void assign_note_obstacles(const struct run *run, const struct lab *lab,
 				    i + 1);
 }
 
-static int assign_publish(struct run *run, const struct lab *lab, const char *path,
-			  const char *student, struct err *err)
+/* Adds the student to `users[i]` if `text`, a new version of the lesson, has no step that the
+ * recorded pass of step i would count for. */
+static int assign_find_discarded(struct lab lab, const struct rubric *old, const char *text,
+				 const struct student *student, struct text_list *users,
+				 struct err *err)
 {
+	struct arena scratch;
+	struct lesson edited;
+	struct grade grade;
+	int rc;
+
+	arena_init(&scratch);
+	lab.arena = &scratch;
+	rc = lesson_parse(&edited, &scratch, old->lesson, str_of(text), student->user, err);
+	edited.name = old->lesson;
+	if (rc == 0)
+		rc = grade_student(&grade, &lab, old, student, BASIS_RECORDED, err);
+	for (unsigned k = 0; rc == 0 && k < edited.step_count; k++) {
+		const char *record = class_record_name(&scratch, &edited, k);
+
+		for (unsigned i = 0; i < grade.step_count; i++)
+			if (strcmp(grade.records[i], record) == 0)
+				grade.passed_at[i] = NULL;
+	}
+	for (unsigned i = 0; rc == 0 && i < grade.step_count; i++)
+		if (grade.passed_at[i])
+			text_list_add(&users[i], "%s", student->user);
+	arena_fini(&scratch);
+	return rc;
+}
+
+static int assign_warn_discarded(const struct run *run, const struct lab *lab, const char *name,
+				 const char *text, const struct roster *roster, struct err *err)
+{
+	struct text_list users[LESSON_STEPS_MAX];
+	struct rubric old;
+	int rc = rubric_make(&old, lab, name, roster->students[0].user, 0, err);
+
+	for (unsigned i = 0; i < LESSON_STEPS_MAX; i++)
+		users[i] = text_list_of(lab->arena, ", ");
+	for (unsigned i = 0; i < roster->count && rc == 0; i++)
+		rc = assign_find_discarded(*lab, &old, text, &roster->students[i], users, err);
+	for (unsigned i = 0; i < LESSON_STEPS_MAX; i++)
+		if (users[i].count > 0)
+			output_warn(
+				run,
+				"this edit discards the recorded passes of step %u for %s "
+				"(restoring its check and want restores them; final grades stay)",
+				i + 1, users[i].text);
+	return rc;
+}
+
+static int assign_publish(struct run *run, const struct lab *lab, const char *path,
+			  const struct roster *roster, bool is_dry_run, struct err *err)
+{
+	const char *student = roster->students[0].user;
 	const char *name = class_assigned_name(lab->arena, path), *text;
 	struct lesson lesson;
 	struct err why = {0};
@@ -300,6 +353,12 @@ static int assign_publish(struct run *run, const struct lab *lab, const char *pa
 	if (rc != 0)
 		return rc;
 	is_update = class_assigned_text(lab, name) != NULL;
+	if (is_update && assign_warn_discarded(run, lab, name, text, roster, &why) < 0)
+		output_warn(run, "this edit may discard recorded passes: %s", err_message(&why));
+	if (is_dry_run) {
+		output_say("would %s %s\n", is_update ? "update" : "assign", name);
+		return 0;
+	}
 	rc = topic_write(lab, name, text, err);
 	if (rc < 0)
 		return rc;
@@ -335,9 +394,9 @@ int lab_assign_run(struct run *run, void *data)
 	struct roster roster = {0};
 	struct err err = {0};
 	struct lab lab;
-	int rc = 0;
+	int rc = opt_conflict(run, "remove", "dry-run", &err);
 
-	if (run->word_count != 1)
+	if (rc == 0 && run->word_count != 1)
 		rc = err_set(&err, E_USAGE, "exactly one %s is required",
 			     args->remove ? "lesson name" : "lesson file");
 	if (rc == 0)
@@ -351,6 +410,6 @@ int lab_assign_run(struct run *run, void *data)
 	if (args->remove)
 		rc = assign_withdraw(&lab, run->words[0], &err);
 	else
-		rc = assign_publish(run, &lab, run->words[0], roster.students[0].user, &err);
+		rc = assign_publish(run, &lab, run->words[0], &roster, args->dry_run, &err);
 	return lab_end(run, rc, &err);
 }

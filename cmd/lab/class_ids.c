@@ -4,6 +4,8 @@
 #include "cmd/lab/class_int.h"
 #include "cmd/lab/secure.h"
 
+#include "output/json_out.h"
+
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -123,4 +125,45 @@ struct class_ids class_ids_get(struct props *stored, struct arena *a, const char
 			};
 	}
 	return ids;
+}
+
+/* A login id may also look like an address. */
+const char *class_ids_email(struct class_ids ids, struct arena *a)
+{
+	const char *email = NULL;
+
+	for (const struct class_id *id = ids.items; id < ids.items + ids.count; id++) {
+		if (!strchr(id->value, '@'))
+			continue;
+		if (class_title_kind(a, id->title) == COLUMN_EMAIL)
+			return id->value;
+		email = id->value;
+	}
+	return email;
+}
+
+const char *class_ids_number(struct class_ids ids)
+{
+	const char *row_number = NULL;
+
+	for (const struct class_id *id = ids.items; id < ids.items + ids.count; id++) {
+		if (!*id->value || strchr(id->value, '@') || strcasecmp(id->title, "section") == 0)
+			continue;
+		if (!word_in("No no NO Nr nr NR", id->title, strcspn(id->title, ".")))
+			return id->value;
+		row_number = id->value;
+	}
+	return row_number;
+}
+
+void class_ids_json(struct json_out *j, struct class_ids ids)
+{
+	json_out_open(j, "ids", '[');
+	for (unsigned i = 0; i < ids.count; i++) {
+		json_out_open(j, NULL, '{');
+		json_out_text(j, "title", ids.items[i].title);
+		json_out_text(j, "value", ids.items[i].value);
+		json_out_close(j, '}');
+	}
+	json_out_close(j, ']');
 }

@@ -10,7 +10,7 @@
  *	class_progress.c	a student's progress, stored in the cluster
  *	class_settings.c	settings: those credentials for a student's own programs
  *	class_assign.c	assign: the teacher's lessons, stored in the cluster
- *	class_grade.c	grade: a lesson's checks for each student
+ *	class_grade.h	grade: a lesson's checks for each student, and final grades
  *	class_record.c	what a class keeps for the term: passed steps, and the students' records
  *
  * A student is a SCRAM user who may do anything with the topics, groups and transactional ids that
@@ -39,8 +39,12 @@
 #define CLASS_CLIENT "client"
 #define CLASS_AUTHORITY_FILE "ca.pem"
 #define CLASS_ADMIN_TIMEOUT_MS 30000
+/* The final grades of each lesson, in the teacher's directory. */
+#define CLASS_FINAL_DIR "secure/final"
+#define CLASS_FINAL_SUFFIX ".json"
 
 struct acl;
+struct json_out;
 struct lesson;
 
 /* A cell of a class list by which another system identifies the student. */
@@ -55,6 +59,13 @@ struct class_ids {
 
 /* ---- class_names.c ---- */
 
+/* The names that a list's rows got, if it was once saved in some code page and enrolled without
+ * --encoding. A row that got none has NULL. */
+struct class_misreading {
+	const char **items;
+	struct class_misreading *next;
+};
+
 struct class_names {
 	const char **items;
 	unsigned count;
@@ -62,11 +73,19 @@ struct class_names {
 	struct class_ids *ids;     /* of each student */
 	const char *header;   /* the titles of the columns that the names come from; may be NULL */
 	bool may_have_header; /* the first item is enrolled, but may be a header */
+	int64_t *lines;       /* of each student in the list */
+	const char *columns;  /* what each was used for; NULL if there is only one */
+	bool is_encoding_assumed;
+	struct class_misreading *misreadings;
 };
 
-/* Reads the value of --students: a number, or a CSV file. E_USAGE, E_MALFORMED, -errno. */
+/* Reads the value of --students: a number, or a CSV file. `encoding`, which may be NULL, applies
+ * if that is not Unicode. E_USAGE, E_MALFORMED, -errno. */
 MUST_USE int class_names_read(struct class_names *out, struct arena *a, const char *value,
-			      struct err *err);
+			      const char *encoding, struct err *err);
+/* Notes how a list was read. */
+void class_names_explain(const struct run *run, const struct class_names *names);
+bool class_is_ascii(const char *text);
 
 /* ---- class_title.c ---- */
 
@@ -104,11 +123,26 @@ void class_ids_set(struct props *stored, const struct run *run, const char *user
 /* Gives the same titles for every user, in the order of the lists; a missing value is "". */
 struct class_ids class_ids_get(struct props *stored, struct arena *a, const char *user);
 bool class_ids_have(struct class_ids ids, const char *title);
+/* The student's email address, and the id that best identifies the student; NULL: none. */
+const char *class_ids_email(struct class_ids ids, struct arena *a);
+const char *class_ids_number(struct class_ids ids);
+/* The member "ids". */
+void class_ids_json(struct json_out *j, struct class_ids ids);
 
 /* ---- class_record.c ---- */
 
+/* Names of lessons. */
+struct class_lessons {
+	const char **items;
+	unsigned count, cap;
+};
+
+void class_lessons_append(struct class_lessons *lessons, struct arena *a, const char *name);
+
 /* The file for the pass of a step (from 0): the same for an assigned lesson and for its file. */
 const char *class_record_name(struct arena *a, const struct lesson *lesson, unsigned step);
+/* The class as a student sees it, from the teacher's machine. Its directory has the passes. */
+struct lab class_record_view(const struct lab *lab, const char *user);
 /* When the step was first seen passed, in ISO 8601, or NULL. `view` is the teacher's view of a
  * student, whose arena gets the result. */
 MUST_USE int class_record_read(const struct lab *view, const char *name, const char **passed_at,
@@ -116,6 +150,15 @@ MUST_USE int class_record_read(const struct lab *view, const char *name, const c
 /* Records that it passes now. */
 MUST_USE int class_record_write(const struct lab *view, const char *name, const char **passed_at,
 				struct err *err);
+/* Append the lesson of each of a student's passes, and each lesson with final grades. */
+MUST_USE int class_record_list_passes(const struct lab *lab, const char *user,
+				      struct class_lessons *lessons, struct err *err);
+MUST_USE int class_record_list_finals(const struct lab *lab, struct class_lessons *lessons,
+				      struct err *err);
+/* The time, in ISO 8601. */
+const char *class_record_now(struct arena *a);
+/* STEM-DATE and the suffix, with a number if that file exists. */
+const char *class_record_new_path(struct arena *a, const char *stem, const char *suffix);
 /* Gives each node whose config file sets no retention time one of a year, from its next start. */
 MUST_USE int class_record_set_retention(const struct lab *lab, struct err *err);
 
@@ -192,11 +235,18 @@ const char *class_assigned_text(const struct lab *lab, const char *name);
 MUST_USE int class_grade_explain(const struct run *run, const struct lab *lab, const char *lesson,
 				 struct err *err);
 
+/* ---- class_sheet.c ---- */
+
+/* If the lab has grades, saves them where lab_remove() leaves them, and notes the path. The lab
+ * may be down. */
+MUST_USE int class_sheet_save(struct run *run, const struct lab *lab, struct err *err);
+
 /* ---- class.c ---- */
 
 struct student {
 	const char *user, *password, *name;
-	bool is_listed; /* matched with a name of the list that is being enrolled */
+	bool is_listed;          /* matched with a name of the list that is being enrolled */
+	const char *former_name; /* if that list corrects it; else NULL */
 };
 
 struct roster {
@@ -204,6 +254,10 @@ struct roster {
 	unsigned count;
 };
 
+/* Serializes the commands that change a class, until this process exits. Call it only once. */
+MUST_USE int class_lock(const struct lab *lab, struct err *err);
+/* It is empty if the lab is not a class. */
+MUST_USE int roster_load(struct roster *roster, const struct lab *lab, struct err *err);
 bool class_has_students(const struct lab *lab);
 /* A student who is not on the roster and never does anything. The first call creates the user. */
 MUST_USE int class_idle_student(const struct lab *lab, struct student *out, struct err *err);
@@ -220,5 +274,9 @@ MUST_USE int class_create_acls(struct client *client, struct arena *a, const str
  * whom `names` lacks. `count` gets the size of the class. */
 MUST_USE int class_enrol(struct run *run, const struct lab *lab, const struct class_names *names,
 			 unsigned *count, struct err *err);
+/* Prints the class as class_enrol() would leave it. The lab need not exist. */
+MUST_USE int class_enrol_preview(struct run *run, const struct lab *lab,
+				 const struct class_names *names, enum output_format format,
+				 struct err *err);
 
 #endif

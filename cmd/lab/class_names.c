@@ -3,9 +3,11 @@
 
 #include "base/java_string.h"
 #include "base/text_file.h"
+#include "base/text_list.h"
 #include "base/utf8.h"
 #include "format/csv_reader.h"
 
+#include <iconv.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,6 +16,17 @@
 #define COLUMNS_MAX 64
 /* The header is expected within this many lines. */
 #define HEADER_LINE_MAX 10
+/* Excel's plain "CSV" is in the system's code page, which the file does not name. */
+#define ENCODING_ASSUMED "Windows-1252"
+#define ENCODING_HINT "use --encoding, such as windows-1250, windows-1251 or gbk"
+/* No conversion makes a text longer than this many times. */
+#define ENCODING_GROWTH_MAX 4
+
+static const char *const other_code_pages[] = {
+	"WINDOWS-1250", "WINDOWS-1251", "WINDOWS-1253", "WINDOWS-1254",
+	"WINDOWS-1255", "WINDOWS-1256", "WINDOWS-1257", "GBK",
+	"BIG5",         "CP932",        "CP949",
+};
 
 /* For a row that is known to be the header. */
 static enum column_kind header_kind(struct arena *a, const char *text)
@@ -93,9 +106,7 @@ static int row_take(struct class_names *names, struct arena *a, const struct csv
 static int list_open(struct csv_reader *reader, struct str text, int64_t skip_lines,
 		     struct err *err)
 {
-	/* Excel's plain "CSV" is in the system's code page. */
 	struct csv_reader_options options = {
-		.encoding = utf8_is_valid(text) ? NULL : "WINDOWS-1252",
 		.skip_lines = skip_lines,
 		.row_bytes_max = LIST_BYTES_MAX,
 	};
@@ -246,9 +257,9 @@ static const char *cell_trimmed(struct arena *a, const struct csv_row *row, size
 }
 
 /* `titles` has those of the columns of ids. An email address is also recognized without a title,
- * and so is a number if the list has no header. */
+ * and so is a number if the list has no header. Adds the columns to `used`, as bits. */
 static struct class_ids row_ids(struct arena *a, const struct csv_row *row,
-				const char *const *titles, bool has_header)
+				const char *const *titles, bool has_header, uint64_t *used)
 {
 	struct class_ids ids = {.items = arena_array(a, COLUMNS_MAX, sizeof(*ids.items))};
 
@@ -261,8 +272,10 @@ static struct class_ids row_ids(struct arena *a, const struct csv_row *row,
 			else if (!has_header && strpbrk(id.value, "0123456789"))
 				id.title = class_ids_have(ids, "id") ? "id2" : "id";
 		}
-		if (id.title && !class_ids_have(ids, id.title))
+		if (id.title && !class_ids_have(ids, id.title)) {
 			ids.items[ids.count++] = id;
+			*used |= UINT64_C(1) << i;
+		}
 	}
 	return ids;
 }
@@ -274,8 +287,52 @@ static void header_id_titles(struct arena *a, const struct csv_row *row, const c
 			titles[i] = cell_trimmed(a, row, i);
 }
 
+/* What the columns of a list are used for. */
+struct column_use {
+	const char *labels[COLUMNS_MAX]; /* NULL: it is empty in every row */
+	uint64_t names, ids;             /* as bits */
+};
+
+static void columns_label(struct column_use *use, struct arena *a, const struct csv_row *row,
+			  bool is_header)
+{
+	for (size_t i = 0; i < MIN(row->count, (size_t)COLUMNS_MAX); i++)
+		if (!use->labels[i] && row->cells[i].text.len > 0)
+			use->labels[i] = is_header
+						 ? arena_printf(a, "'%s'", cell_trimmed(a, row, i))
+						 : arena_printf(a, "column %zu", i + 1);
+}
+
+static struct text_list columns_list(const struct column_use *use, struct arena *a,
+				     uint64_t columns)
+{
+	struct text_list list = text_list_of(a, ", ");
+
+	for (unsigned i = 0; i < COLUMNS_MAX; i++)
+		if (columns >> i & 1 && use->labels[i])
+			text_list_add(&list, "%s", use->labels[i]);
+	return list;
+}
+
+static const char *columns_describe(const struct column_use *use, struct arena *a)
+{
+	const char *unused = columns_list(use, a, ~(use->names | use->ids)).text;
+	struct text_list parts = text_list_of(a, "; ");
+
+	if (columns_list(use, a, UINT64_MAX).count < 2)
+		return NULL;
+	text_list_add(&parts, "names from %s", columns_list(use, a, use->names).text);
+	if (use->ids)
+		text_list_add(&parts, "ids from %s", columns_list(use, a, use->ids).text);
+	if (*unused)
+		text_list_add(&parts, "not used: %s", unused);
+	return parts.text;
+}
+
+/* `text` is UTF-8. */
 static int list_parse(struct class_names *names, struct arena *a, struct str text, struct err *err)
 {
+	struct column_use use = {0};
 	const char *title = NULL, *id_titles[COLUMNS_MAX] = {0};
 	struct class_names header = {.items = &title};
 	struct csv_reader reader;
@@ -287,6 +344,7 @@ static int list_parse(struct class_names *names, struct arena *a, struct str tex
 
 	while (rc == 0) {
 		const unsigned index = names->count;
+		uint64_t columns;
 
 		rc = csv_reader_next(&reader, &row, err);
 		if (rc <= 0)
@@ -296,6 +354,7 @@ static int list_parse(struct class_names *names, struct arena *a, struct str tex
 				titled = row_columns(a, &row, header_kind);
 				legacy_titled = row_columns(a, &row, class_title_legacy_kind);
 				header_id_titles(a, &row, id_titles);
+				columns_label(&use, a, &row, true);
 				rc = row_take(&header, a, &row, titled ? titled : UINT64_MAX, err);
 				continue;
 			}
@@ -304,11 +363,14 @@ static int list_parse(struct class_names *names, struct arena *a, struct str tex
 			rc = 0;
 			continue;
 		}
-		rc = row_take(names, a, &row, titled ? titled : row_columns(a, &row, value_kind),
-			      err);
+		columns = titled ? titled : row_columns(a, &row, value_kind);
+		rc = row_take(names, a, &row, columns, err);
 		if (names->count > index) {
+			columns_label(&use, a, &row, false);
+			use.names |= columns;
+			names->lines[index] = row.line;
 			names->legacy_items[index] = row_legacy_name(a, &row, legacy_titled);
-			names->ids[index] = row_ids(a, &row, id_titles, title != NULL);
+			names->ids[index] = row_ids(a, &row, id_titles, title != NULL, &use.ids);
 		}
 		/* A second header, or the first was none: "Eva Kral,Student". */
 		if (rc == 0 && title && names->count > 0 &&
@@ -320,24 +382,113 @@ static int list_parse(struct class_names *names, struct arena *a, struct str tex
 	}
 	csv_reader_fini(&reader);
 	names->header = title;
+	names->columns = columns_describe(&use, a);
 	names->may_have_header = !title && guess == HEADER_POSSIBLE;
 	if (rc == 0 && names->count == 0)
 		return err_set(err, E_MALFORMED, "the list has no names");
 	return rc;
 }
 
-int class_names_read(struct class_names *out, struct arena *a, const char *value, struct err *err)
+static struct class_names names_new(struct arena *a)
+{
+	return (struct class_names){
+		.items = arena_array(a, CLASS_STUDENTS_MAX, sizeof(char *)),
+		.ids = arena_array(a, CLASS_STUDENTS_MAX, sizeof(struct class_ids)),
+		.legacy_items = arena_array(a, CLASS_STUDENTS_MAX, sizeof(char *)),
+		.lines = arena_array(a, CLASS_STUDENTS_MAX, sizeof(int64_t)),
+	};
+}
+
+bool class_is_ascii(const char *text)
+{
+	while (*text && (unsigned char)*text < 0x80)
+		text++;
+	return !*text;
+}
+
+/* Omits the bytes that cannot be converted, and returns their number. E_USAGE: an encoding is
+ * unknown. */
+static int text_convert(struct str *text, struct arena *a, const char *from, const char *to)
+{
+	size_t left = text->len, room = ENCODING_GROWTH_MAX * left + 1;
+	char *source = (char *)text->data, *start = arena_alloc(a, room), *end = start;
+	iconv_t converter = iconv_open(to, from);
+	int omitted_count = 0;
+
+	if ((intptr_t)converter == -1)
+		return E_USAGE;
+	while (iconv(converter, &source, &left, &end, &room) == (size_t)-1 && left > 0) {
+		source++;
+		left--;
+		omitted_count++;
+	}
+	/* Some converters hold a character back until they are flushed. */
+	iconv(converter, NULL, NULL, &end, &room);
+	iconv_close(converter);
+	*text = (struct str){start, (size_t)(end - start)};
+	return omitted_count;
+}
+
+/* The whole list is parsed again, because garbled titles select other columns. */
+static void list_add_misreading(struct class_names *names, struct arena *a, struct str text,
+				const char *saved_as)
+{
+	struct class_names garbled = names_new(a);
+	struct class_misreading misreading = {
+		.items = arena_array(a, names->count, sizeof(char *)),
+		.next = names->misreadings,
+	};
+
+	if (text_convert(&text, a, "UTF-8", saved_as) < 0 ||
+	    text_convert(&text, a, ENCODING_ASSUMED, "UTF-8") < 0 ||
+	    list_parse(&garbled, a, text, NULL) < 0)
+		return;
+	for (unsigned i = 0; i < names->count; i++)
+		for (unsigned k = 0; k < garbled.count; k++)
+			if (garbled.lines[k] == names->lines[i])
+				misreading.items[i] = garbled.items[k];
+	names->misreadings = arena_memdup(a, &misreading, sizeof(misreading));
+}
+
+/* `text` is terminated. */
+static int list_read(struct class_names *names, struct arena *a, struct str text,
+		     const char *encoding, struct err *err)
+{
+	const char *name = encoding ? encoding : ENCODING_ASSUMED;
+	int rc;
+
+	if (utf8_is_valid(text)) {
+		rc = list_parse(names, a, text, err);
+		if (rc < 0 || class_is_ascii(text.data))
+			return rc;
+		for (unsigned i = 0; i < ARRAY_LEN(other_code_pages); i++)
+			list_add_misreading(names, a, text, other_code_pages[i]);
+		return 0;
+	}
+	rc = text_convert(&text, a, name, "UTF-8");
+	if (rc < 0)
+		return err_set(err, rc, "unknown encoding '%s' (iconv -l lists them)", name);
+	if (rc > 0)
+		return err_set(err, E_MALFORMED,
+			       "the list is neither Unicode nor %s: " ENCODING_HINT, name);
+	names->is_encoding_assumed = !encoding;
+	rc = list_parse(names, a, text, err);
+	if (rc < 0)
+		return err_add(err, rc, "read as %s (see --encoding)", name);
+	if (encoding)
+		list_add_misreading(names, a, text, encoding);
+	return 0;
+}
+
+int class_names_read(struct class_names *out, struct arena *a, const char *value,
+		     const char *encoding, struct err *err)
 {
 	char *text, *end;
 	long count = strtol(value, &end, 10);
 	size_t len;
 	int rc;
 
-	*out = (struct class_names){
-		.items = arena_array(a, CLASS_STUDENTS_MAX, sizeof(char *)),
-		.ids = arena_array(a, CLASS_STUDENTS_MAX, sizeof(struct class_ids)),
-		.legacy_items = arena_array(a, CLASS_STUDENTS_MAX, sizeof(char *)),
-	};
+	*out = names_new(a);
 	if (!*end) {
 		if (count < 1 || count > CLASS_STUDENTS_MAX)
 			return err_set(err, E_USAGE,
@@ -353,7 +504,29 @@ int class_names_read(struct class_names *out, struct arena *a, const char *value
 	if (memchr(text, '\0', len))
 		rc = err_set(err, E_MALFORMED, "not a text file: save the sheet as CSV");
 	else
-		rc = list_parse(out, a, (struct str){text, len}, err);
+		rc = list_read(out, a, (struct str){text, len}, encoding, err);
 	free(text);
 	return rc < 0 ? err_add(err, rc, "--students %s", value) : 0;
+}
+
+void class_names_explain(const struct run *run, const struct class_names *names)
+{
+	unsigned sample = names->count - 1; /* the first may be a garbled header */
+
+	while (sample > 0 && class_is_ascii(names->items[sample]))
+		sample--;
+	if (names->is_encoding_assumed)
+		output_warn(run,
+			    "the list is not Unicode, and is read as " ENCODING_ASSUMED
+			    ": if the name '%s' is wrong, " ENCODING_HINT,
+			    names->items[sample]);
+	if (names->header)
+		output_note(run, "the list has a header, which is not enrolled: %s", names->header);
+	if (names->columns)
+		output_note(run, "%s", names->columns);
+	if (names->may_have_header)
+		output_note(run,
+			    "'%s' is enrolled, but may be a header: if so, title the column of "
+			    "names 'Name', and repeat the command",
+			    names->items[0]);
 }

@@ -7,16 +7,20 @@
 #include "cmd/lab/lesson_int.h"
 #include "cmd/lab/secure.h"
 
+#include "base/affix.h"
 #include "base/calendar.h"
 #include "base/clock.h"
 #include "base/text_file.h"
 #include "wire/crc32c.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define TIME_BYTES_MAX 64
+#define PASS_SUFFIX ".passed"
 
 /* log.retention.hours yields to log.retention.minutes and log.retention.ms. */
 static const struct {
@@ -56,8 +60,20 @@ const char *class_record_name(struct arena *a, const struct lesson *lesson, unsi
 
 	for (unsigned i = 0; i < step; i++)
 		number += record_checksum(a, &lesson->steps[i]) == checksum;
-	return arena_printf(a, "%s.%08x-%u.passed", class_assigned_name(a, lesson->name), checksum,
-			    number);
+	return arena_printf(a, "%s.%08x-%u" PASS_SUFFIX, class_assigned_name(a, lesson->name),
+			    checksum, number);
+}
+
+struct lab class_record_view(const struct lab *lab, const char *user)
+{
+	return (struct lab){
+		.arena = lab->arena,
+		.name = lab->name,
+		.dir = arena_printf(lab->arena, "%s/secure/grading/%s", lab->dir, user),
+		.is_secure = true,
+		.student = user,
+		.servers = lab_bootstrap(lab),
+	};
 }
 
 int class_record_read(const struct lab *view, const char *name, const char **passed_at,
@@ -76,17 +92,77 @@ int class_record_read(const struct lab *view, const char *name, const char **pas
 	return 0;
 }
 
-int class_record_write(const struct lab *view, const char *name, const char **passed_at,
-		       struct err *err)
+const char *class_record_now(struct arena *a)
 {
 	const struct calendar_time now = calendar_from_ms(clock_wall_ms());
+	const char *result;
 	struct out text;
 
 	out_init(&text, TIME_BYTES_MAX);
 	calendar_format_timestamp(&now, 0, &text);
-	*passed_at = arena_strndup(view->arena, (const char *)text.data, text.len);
+	result = arena_strndup(a, (const char *)text.data, text.len);
 	out_fini(&text);
+	return result;
+}
+
+int class_record_write(const struct lab *view, const char *name, const char **passed_at,
+		       struct err *err)
+{
+	*passed_at = class_record_now(view->arena);
 	return secure_write_shared(view, name, *passed_at, err);
+}
+
+const char *class_record_new_path(struct arena *a, const char *stem, const char *suffix)
+{
+	const char *date = class_record_now(a);
+	const char *dated = arena_printf(a, "%s-%.*s", stem, (int)strcspn(date, "T"), date);
+	const char *path = arena_printf(a, "%s%s", dated, suffix);
+
+	for (unsigned n = 2; access(path, F_OK) == 0; n++)
+		path = arena_printf(a, "%s-%u%s", dated, n, suffix);
+	return path;
+}
+
+void class_lessons_append(struct class_lessons *lessons, struct arena *a, const char *name)
+{
+	if (lessons->count == lessons->cap) {
+		const char **old = lessons->items;
+
+		lessons->cap = 2 * lessons->cap + 1;
+		lessons->items = arena_array(a, lessons->cap, sizeof(*old));
+		for (unsigned i = 0; i < lessons->count; i++)
+			lessons->items[i] = old[i];
+	}
+	lessons->items[lessons->count++] = name;
+}
+
+/* The name of each file begins with that of its lesson and a period. */
+static int record_list(struct arena *a, const char *path, const char *suffix,
+		       struct class_lessons *lessons, struct err *err)
+{
+	DIR *dir = opendir(path);
+
+	if (!dir)
+		return errno == ENOENT ? 0 : err_sys(err, -errno, "%s", path);
+	for (const struct dirent *entry = readdir(dir); entry; entry = readdir(dir))
+		if (text_ends_with(entry->d_name, suffix))
+			class_lessons_append(
+				lessons, a,
+				arena_strndup(a, entry->d_name, strcspn(entry->d_name, ".")));
+	closedir(dir);
+	return 0;
+}
+
+int class_record_list_passes(const struct lab *lab, const char *user, struct class_lessons *lessons,
+			     struct err *err)
+{
+	return record_list(lab->arena, class_record_view(lab, user).dir, PASS_SUFFIX, lessons, err);
+}
+
+int class_record_list_finals(const struct lab *lab, struct class_lessons *lessons, struct err *err)
+{
+	return record_list(lab->arena, lab_path(lab, CLASS_FINAL_DIR), CLASS_FINAL_SUFFIX, lessons,
+			   err);
 }
 
 /* Appends, because the teacher may have edited the file. */

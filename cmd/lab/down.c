@@ -1,5 +1,5 @@
 /* down, reset. */
-#include "cmd/lab/lab_int.h"
+#include "cmd/lab/class_int.h"
 
 /* Whether it was up. */
 static int down_do(struct lab *lab, bool *was_up, struct err *err)
@@ -39,6 +39,8 @@ int lab_reset_run(struct run *run, void *args)
 
 	if (rc == 0)
 		rc = down_do(&lab, &was_up, &err);
+	if (rc == 0 && class_sheet_save(run, &lab, &err) < 0)
+		rc = err_add(&err, err.code, "cannot save the grades, so the lab is not deleted");
 	if (rc == 0)
 		rc = lab_remove(&lab, &err);
 	if (rc == 0)

@@ -30,6 +30,11 @@ static const struct opt up_opts[] = {
 	 .summary = "Enrol students: a number or a CSV file",
 	 .help = "Enrol this many students, or those in a CSV file, each with a user, a prefix and "
 		 "quotas; implies --secure."},
+	{"encoding", OPT_STRING, AT(encoding), .arg = "name", .flags = OPT_OWN, .needs = "students",
+	 .help = "The encoding of a class list that is not Unicode, such as windows-1250, "
+		 "windows-1251 or gbk; defaults to windows-1252."},
+	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN, .needs = "students",
+	 .help = "Show who would be enrolled, without starting or changing the lab."},
 	{"listen", OPT_STRING, AT(listen), .arg = "host", .flags = OPT_OWN,
 	 .summary = "The host advertised to other machines",
 	 .help = "The name or IPv4 address at which other machines reach the brokers; implies "
@@ -84,18 +89,25 @@ static const struct opt assign_opts[] = {
 	OPTS_LAB,
 	OPT_QUIET,
 	{"remove", OPT_FLAG, AT(remove), .help = "Withdraw the assigned lesson of this name."},
+	{"dry-run", OPT_FLAG, AT(dry_run), .summary = "Check the file without publishing it",
+	 .help = "Only validate the file, and name the recorded passes that it would discard."},
 	OPT_END,
 };
 static const struct opt grade_opts[] = {
 	OPTS_LAB,
 	{"output", OPT_STRING, AT(output.format), .arg = "format", .complete = COMPLETE_WORDS,
-	 .words = "table json csv", .help = "The output format: table, json or csv."},
+	 .words = "table json csv gradebook",
+	 .help = "The output format: table, json, csv, or gradebook (CSV with a row for each "
+		 "student and a column for each lesson)."},
 	{"json", OPT_FLAG, AT(output.json), .help = "Short for --output json."},
 	OPT_QUIET,
 	{"step", OPT_INT, AT(step), .arg = "number", .min = 1, .max = INT32_MAX,
 	 .summary = "Grade only this step, even if it is transient",
 	 .help = "Grade only this step, by its present state, even if its evidence is transient."},
 	{"dry-run", OPT_FLAG, AT(dry_run), .help = "Show the grades without recording any pass."},
+	{"final", OPT_FLAG, AT(is_final),
+	 .help = "Grade only the present state, and freeze the grades."},
+	{"reopen", OPT_FLAG, AT(reopens), .help = "Reopen the lesson's final grades."},
 	OPT_END,
 };
 

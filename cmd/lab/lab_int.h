@@ -59,10 +59,10 @@ struct lab_args {
 	const char *error; /* this and the next three: of `inject` */
 	int64_t count, delay_ms;
 	bool lose_response;
-	const char *answer, *typed, *students, *listen;
+	const char *answer, *typed, *students, *encoding, *listen;
 	int64_t brokers, controllers, first_id, port, lines, step;
 	bool no_profile, direct, kavka, secure, registry, tiered;
-	bool follow, warnings, draw, list, check, remove, shows_apache, dry_run;
+	bool follow, warnings, draw, list, check, remove, shows_apache, dry_run, is_final, reopens;
 };
 
 /* The options that shape a new lab, for the tables of `lab up` and `kavka run`. */

@@ -230,6 +230,19 @@ static int up_words(const struct run *run, struct lab_args *args, struct err *er
 	return 0;
 }
 
+static int up_preview(struct run *run, struct lab *lab, const struct lab_args *args,
+		      const struct class_names *names, enum output_format format, struct err *err)
+{
+	int rc = 0;
+
+	if (lab_exists(lab)) {
+		rc = lab_load(lab, err);
+		if (rc == 0)
+			rc = up_check(run, lab, args, err);
+	}
+	return rc < 0 ? rc : class_enrol_preview(run, lab, names, format, err);
+}
+
 int lab_up_run(struct run *run, void *data)
 {
 	struct lab_args *args = data;
@@ -244,7 +257,9 @@ int lab_up_run(struct run *run, void *data)
 
 	args->secure |= args->students || args->listen;
 	if (rc == 0 && args->students)
-		rc = class_names_read(&names, &run->arena, args->students, &err);
+		rc = class_names_read(&names, &run->arena, args->students, args->encoding, &err);
+	if (rc == 0 && args->students)
+		class_names_explain(run, &names);
 	if (rc == 0 && args->listen)
 		rc = listen_check(args->listen, &err);
 	if (!opt_given(run, "port"))
@@ -255,6 +270,8 @@ int lab_up_run(struct run *run, void *data)
 		rc = lab_topics_parse(&topics, &run->arena, &args->topics, &err);
 	if (rc == 0)
 		rc = lab_locate(&lab, &run->arena, args->name, args->dir, &err);
+	if (rc == 0 && args->dry_run)
+		return lab_end(run, up_preview(run, &lab, args, &names, format, &err), &err);
 	if (rc == 0)
 		rc = up_lock(&lab, &err);
 	if (rc == 0)

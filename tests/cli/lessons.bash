@@ -225,11 +225,11 @@ job()
 	complete "$1"
 }
 
-# never_graded RESULT: in a class, the teacher's grading has no step with such a result.
+# never_graded RESULT [OPTION]: in a class, the teacher's grading has no step with such a result.
 never_graded()
 {
 	[ "$learner" = student ] || return 0
-	printed=$(kavka lab grade "$lesson" --json 2>&1) || true
+	printed=$(kavka lab grade "$lesson" --json "${@:2}" 2>&1) || true
 	has_printed '*@(no step can be graded|"result":)*'
 	[[ ! $printed =~ \"result\":\"($1)\" ]] || { echo "$printed" >&2; return 1; }
 }
@@ -249,6 +249,7 @@ take()
 	never_graded passed
 	"take_${1//-/_}"
 	never_graded 'failed|unknown'
+	never_graded 'failed|unknown' --final
 	as "$learner" lab lesson --list --json | jq -se "any(.lesson == \"$1\" and .steps == .done)"
 }
 

@@ -1,0 +1,106 @@
+/* Grades.
+ *
+ *	class_sheet.c	the subcommand: which lessons and students, and where each grade comes from
+ *	class_grade.c	which steps are graded, and their checks for one student
+ *	class_final.c	the grades that are frozen
+ *	class_report.c	tables, JSON, CSV and notes
+ *
+ * Until it is final, a grade accumulates the passes that any run has seen, so it depends on when
+ * the teacher looked. A final grade depends only on the state of the cluster at one time. */
+#ifndef KAVKA_CMD_LAB_CLASS_GRADE_H
+#define KAVKA_CMD_LAB_CLASS_GRADE_H
+
+#include "cmd/lab/class_int.h"
+#include "cmd/lab/lesson_int.h"
+
+#include <jansson.h>
+
+enum step_result { STEP_UNGRADED, STEP_PASSED, STEP_FAILED, STEP_UNKNOWN };
+
+extern const char *const step_result_names[];
+
+/* One student's results in one lesson. */
+struct grade {
+	const char *lesson;
+	const struct student *student;
+	const char *final_at; /* NULL: it is not final */
+	bool lacks_rubric;    /* the lesson is gone, and only the number of passes is known */
+	unsigned step_count;
+	enum step_result results[LESSON_STEPS_MAX];
+	enum step_result current[LESSON_STEPS_MAX]; /* disregarding what is recorded or frozen */
+	const char *messages[LESSON_STEPS_MAX];
+	const char *records[LESSON_STEPS_MAX]; /* class_record_name(), which identifies the step */
+	const char *passed_at[LESSON_STEPS_MAX]; /* NULL: no pass is recorded */
+	struct class_ids ids;
+};
+
+/* ---- class_grade.c ---- */
+
+/* How a lesson is graded. It is the same for all students. */
+struct rubric {
+	const char *lesson;
+	const char *operand; /* its name, number or path, as given */
+	unsigned step_count, graded_count;
+	bool is_single_step; /* --step, which judges only the present state */
+	bool is_dry_run;     /* no pass is recorded */
+	bool is_graded[LESSON_STEPS_MAX];
+	bool needs_previous[LESSON_STEPS_MAX];
+	const char *exemptions[LESSON_STEPS_MAX]; /* why a step is not graded; may be NULL */
+};
+
+enum grade_basis {
+	BASIS_CUMULATIVE, /* the recorded passes and the present state */
+	BASIS_PRESENT,    /* the present state */
+	BASIS_RECORDED,   /* the recorded passes: no check runs */
+};
+
+/* `only_step` (from 1; 0: none) is graded alone, even if its evidence is transient. */
+MUST_USE int rubric_make(struct rubric *out, const struct lab *lab, const char *name,
+			 const char *student, int64_t only_step, struct err *err);
+/* Notes the steps that are not graded. */
+void rubric_explain(const struct run *run, const struct rubric *rubric);
+/* Also records the new passes. The strings are in the lab's arena. */
+MUST_USE int grade_student(struct grade *out, const struct lab *lab, const struct rubric *rubric,
+			   const struct student *student, enum grade_basis basis, struct err *err);
+unsigned grade_count(const struct grade *grade, enum step_result result);
+
+/* ---- class_final.c ---- */
+
+/* The final grades of one lesson. A process that changes them holds class_lock() before it opens
+ * them. */
+struct finals {
+	const struct lab *lab;
+	const char *lesson, *path;
+	json_t *by_user;
+};
+
+/* The lesson need not have any. Close them also after an error. E_MALFORMED, -errno. */
+MUST_USE int finals_open(struct finals *f, const struct lab *lab, const char *lesson,
+			 struct err *err);
+void finals_close(struct finals *f);
+/* If the student has no final grade, `out` has no steps and no `final_at`. E_MALFORMED. */
+MUST_USE int finals_get(const struct finals *f, const struct student *student, struct grade *out,
+			struct err *err);
+/* Freezes those of the grades that are not final yet: all, or after an error none. */
+MUST_USE int finals_freeze(struct finals *f, struct grade *grades, size_t count, const char *now,
+			   struct err *err);
+/* Moves these students' grades to a new file, `kept_path`. E_NOT_FOUND: none is final. */
+MUST_USE int finals_reopen(struct finals *f, const struct roster *roster, const char **kept_path,
+			   struct err *err);
+
+/* ---- class_report.c ---- */
+
+enum grade_format { GRADE_TABLE, GRADE_JSON, GRADE_CSV, GRADE_GRADEBOOK };
+
+/* The grades are in the order of lessons; there is at least one. A gradebook requires the same
+ * students in each lesson. */
+void grades_print(struct arena *a, const struct grade *grades, size_t count,
+		  enum grade_format format);
+const char *grades_format_gradebook(struct arena *a, const struct grade *grades, size_t count);
+/* Of one lesson: late work, passes that no longer hold, and steps that seem to be transient. */
+void grades_explain(struct run *run, const struct rubric *rubric, const struct grade *grades,
+		    size_t count);
+/* Prints an error for each grade that is unknown, and returns their number. */
+unsigned grades_report_unknown(const struct run *run, const struct grade *grades, size_t count);
+
+#endif

@@ -1,0 +1,211 @@
+#!/usr/bin/env bats
+# Final grades, the gradebook, and class lists in other encodings.
+# bats file_tags=slow
+
+load common
+load grades
+
+SECURE=state/kavka/labs/lab/secure
+
+@test "grades: --final judges the present state, and --reopen finds every recorded pass" {
+	class_of ann ben
+	{ ham_steps t; step "topics list" "1 line with {prefix}gone" "evidence: transient"; } | assign hw
+	kavka producer ann.t --value ham
+	sheet_is "ann=2 ben=0" hw
+	kavka producer ann.t --value spam
+	sheet_is "ann=1 ben=0" hw --final --dry-run
+	sheet_is "ann=1! ben=0!" hw --final --quiet
+	err_has "step 2 of hw passed earlier, but counts as failed for ann"
+	kavka producer ben.t --value ham
+	sheet_is "ann=1! ben=0!+1+2" hw --final
+	err_has "already final"
+	run -0 --separate-stderr kavka lab grade hw ben --output csv
+	out $'lesson,user,name,passed,graded,status,failed_steps\nhw,ben,"ben",0,2,incomplete,1 2'
+	sheet_is "ann=1 ben=1" hw --step 1
+	# An extension.
+	kavka lab grade hw ben --reopen
+	sheet_is "ann=1! ben=2!" hw --final
+	run -0 kavka lab grade hw --reopen
+	jq -e .ann.finalAt "${output##* }"
+	sheet_is "ann=2 ben=2" hw
+	run -5 kavka lab grade hw --reopen
+	run -2 kavka lab grade --final
+	run -2 kavka lab grade hw --final --step 1
+}
+
+@test "grades: final grades outlast an edit, a withdrawal and the lab, and damage is reported" {
+	class_of ann ben
+	ham_steps t | assign hw
+	kavka producer ann.t --value ham
+	sheet_is "ann=2! ben=0!" hw --final
+	err ""
+	{ step "topics list" "1 line with {prefix}t"; ham_steps t | sed s/spam/eggs/; } | assign hw
+	kavka producer ben.t --value ham
+	kavka lab up --students - <<<cat
+	sheet_is "ann=2! ben=0!+1 cat=0" hw
+	kavka lab assign --remove hw
+	kavka lab down
+	sheet_is "ann=2! ben=0!" hw
+	sheet_is "ann=2! ben=0!"
+	sed -i s/failed/flailed/ $SECURE/final/hw.json
+	run -1 kavka lab grade hw
+	out_has "hw.json: the grade of ben is invalid"
+	run -1 kavka lab reset
+	[ -f $SECURE/final/hw.json ]
+}
+
+@test "grades: a check that could not run freezes nothing, but an expected denial counts" {
+	class_of ann ben
+	{ ham_steps t; step "consumer others --exit" "failure with uthoriz"; } | assign hw
+	kavka producer ann.t --value ham
+	kavka lab stop 1
+	run -1 kavka lab grade hw --final
+	out_has "nothing is frozen: node 1 is not running"
+	kavka lab start 1
+	sed -i 's/^ben=/&wrong/' $SECURE/students.properties
+	run -7 kavka lab grade hw --final
+	out_has "nothing is frozen"
+	sheet_is "ann=3" hw ann
+	sheet_is "ann=3!" hw ann --final
+	run -7 --separate-stderr kavka lab grade --output gradebook
+	out $'user,name,"hw (out of 3)"\nann,"ann",3\nben,"ben",'
+}
+
+@test "grades: --final neither waits for records nor takes a timeout for their end" {
+	class_of ann ben cat
+	{
+		echo "title: Waits"
+		step "consumer {prefix}t --from-beginning --max-messages 1" "1 line"
+		step "kafka-console-consumer --topic {prefix}t --from-beginning --timeout-ms 1" "1 line"
+	} >hw.txt
+	kavka producer ann.t --value ham
+	kavka topics create ben.t --wait
+	sheet_is "ann=2! ben=0! cat=0!" hw.txt --final
+}
+
+@test "grades: a check counts all of a large output, or is not judged" {
+	local read="consumer {prefix}t --from-beginning --exit --format"
+
+	class_of ann
+	seq -f %0100g 18000 | kavka producer ann.t
+	{
+		step "$read '%s%s%s%s%s%s%s%s%s%s\n'" "18000 lines"
+		step "$read '%s%s%s%s%s%s%s%s%s%s'" "no line with spam"
+	} | assign hw
+	run -7 --separate-stderr kavka lab grade hw --json
+	[ "$(jq -r '.steps[].result' <<<"$output" | xargs)" = "passed unknown" ]
+	err_has "a line is longer than 16 MiB"
+}
+
+@test "grades: assign warns of an edit only if it discards recorded passes" {
+	class_of ann ben
+	ham_steps t | assign hw
+	kavka producer ann.t --value ham
+	sheet_is "ann=2 ben=0" hw
+	run -0 assign hw --quiet < <(ham_steps t | sed 's/Do it/Reworded/')
+	out ""
+	run -0 assign hw --dry-run < <(ham_steps t | sed s/spam/ham/)
+	out_has "discards the recorded passes of step 2 for ann ("
+	sheet_is "ann=2 ben=0" hw
+	run -0 kavka lab assign hw.txt --quiet
+	out_has "discards the recorded passes of step 2 for ann ("
+	sheet_is "ann=1 ben=0" hw
+}
+
+@test "grades: the gradebook has a column for each lesson, and reset saves it privately" {
+	local expected='user,name,"ID","one (out of 2)","two (out of 2)"
+ann,"Ann","1001",2,0
+ben,"Ben","1002",0,2'
+
+	class_of Name,ID Ann,1001 Ben,1002
+	ham_steps a | assign one
+	ham_steps b | assign two
+	kavka producer ann.a --value ham
+	kavka producer ben.b --value ham
+	kavka lab grade one --final
+	[ "$(kavka lab grade --output gradebook)" = "$expected" ]
+	kavka lab down
+	run -0 --separate-stderr kavka lab reset
+	out "deleted lab 'lab' and its data"
+	err_has "saved the grades in $PWD/state/kavka/grades/lab-"
+	[ "$(cat state/kavka/grades/*)" = "$expected" ]
+	[ -z "$(find state/kavka/grades -perm /077)" ]
+	class_of Ann
+	run -0 --separate-stderr kavka lab reset
+	err ""
+}
+
+@test "grades: the passes that 0.6.0 recorded survive --final, --reopen and reset" {
+	class_of student01 student02
+	tar --strip-components 1 -xf "$BATS_TEST_DIRNAME/old-data/0.6.0.tar.xz" class
+	sheet_is "student01=1 student02=0" homework.txt
+	sheet_is "student01=0! student02=0!" homework.txt --final
+	kavka lab grade homework.txt --reopen
+	sheet_is "student01=1 student02=0" homework.txt
+	kavka lab reset
+	[ "$(cut -d, -f 1,3 state/kavka/grades/* | xargs)" = \
+		"user,homework (recorded passes) student01,1 student02,0" ]
+}
+
+# ---- Class lists ----
+
+# list_in ENCODING LINE...
+list_in()
+{
+	printf '%s\r\n' "${@:2}" | iconv -f UTF-8 -t "$1" >list.csv
+}
+
+preview()
+{
+	kavka lab up --students list.csv --dry-run --json "$@" |
+		jq -r '"\(.user):\(.name):\(.id):\(.status)"' | paste -sd ' '
+}
+
+@test "class list: a dry run names the encoding and the columns, and creates nothing" {
+	list_in WINDOWS-1250 'Jméno;Příjmení;Číslo;Obor' 'Přemek;Zkušební;1001;IT'
+	run -0 preview --quiet
+	out_has "read as Windows-1252: if the name 'Pøemek' is wrong, use --encoding"
+	run -0 --separate-stderr preview --encoding windows-1250
+	out "premekzkusebni:Přemek Zkušební:1001:new"
+	err_has "names from 'Jméno', 'Příjmení'; ids from 'Číslo'; not used: 'Obor'"
+	list_in GBK 学号,姓名 7001,李明
+	run -0 preview --encoding gbk --quiet
+	out "student1:李明:7001:new"
+	list_in UTF-16 Běta
+	run -0 preview --encoding windows-1250
+	out "beta:Běta:null:new"
+	list_in WINDOWS-1250 Šťastný
+	run -1 kavka lab up --students list.csv --dry-run
+	out_has "neither Unicode nor Windows-1252: use --encoding"
+	run -2 kavka lab up --students list.csv --dry-run --encoding nonsense
+	run -2 kavka lab up --dry-run
+	[ ! -e state ]
+}
+
+@test "class list: students whose names were garbled keep their users and grades" {
+	local list=('Jméno;Příjmení;Číslo' 'Přemek;Zkušební;1001' 'Jan;Malý;1002')
+
+	list_in WINDOWS-1250 "${list[@]}"
+	kavka lab up 1 --port 0 --students list.csv
+	ham_steps t | assign hw
+	kavka producer jan.t --value ham
+	sheet_is "poemek=0! jan=2!" hw --final
+	# A first name alone does not identify a latecomer.
+	list_in UTF-8 "${list[0]}" 'Jan;Velký;1003'
+	[[ $(preview) == *"jan:Jan:null:unlisted janvelky:Jan Velký:1003:new" ]]
+	list_in UTF-8 "${list[@]}"
+	[ "$(preview)" = "poemek:Přemek Zkušební:1001:renamed jan:Jan Malý:1002:renamed" ]
+	list_in WINDOWS-1250 "${list[@]}"
+	run -0 kavka lab up --students list.csv --encoding windows-1250
+	out_has "the name of jan changes from Jan to Jan Malý"
+	[ "$(kavka lab grade --output gradebook | sed 1d | xargs)" = \
+		"poemek,Přemek Zkušební,1001,0 jan,Jan Malý,1002,2" ]
+	list_in WINDOWS-1251 'Фамилия;Имя' 'Орлов;Иван'
+	kavka lab up --students list.csv
+	[[ $(preview --encoding windows-1251) == *":Орлов Иван:null:renamed" ]]
+}
+
+@test "class list: an invitation has the id and the address" {
+	class_of No,Name,Section,ID,Email 1,Ann,A,1001,ann@x.test ,Ben,A,,
+	[ "$(kavka lab invite --json | jq -r '.id, .email' | xargs)" = "1001 ann@x.test null null" ]
+}
