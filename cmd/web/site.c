@@ -11,6 +11,7 @@
 #include "base/subprocess.h"
 #include "base/text_file.h"
 #include "base/version.h"
+#include "client/guard/guard.h"
 #include "http/guard.h"
 #include "http/route.h"
 #include "http/text.h"
@@ -225,6 +226,8 @@ static void answer_about(struct request *r)
 	json_out_text(&j, "profile", w->profile);
 	json_out_bool(&j, "changes", w->args->allow_changes || lab);
 	json_out_bool(&j, "serviceChanges", w->args->allow_changes);
+	json_out_bool(&j, "readOnly", guard_is_read_only(w->client));
+	json_out_bool(&j, "servicesReadOnly", w->are_services_read_only);
 	json_out_bool(&j, "registry", w->has_registry);
 	json_out_text(&j, "lab", lab);
 	json_out_bool(&j, "lessons", lab || place.classroom);

@@ -1,4 +1,5 @@
 /* kavka web: one page in the browser for any cluster. */
+#include "cmd/cli/connection/protect.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/process/signals.h"
 #include "cmd/web/web_int.h"
@@ -150,18 +151,19 @@ static const char **web_shown_options(const struct web *w)
 	return words;
 }
 
-static bool web_has_registry(const struct web *w, const struct out *settings)
+static void web_find_services(struct web *w, const struct out *settings)
 {
 	const struct registry_args args = {.url = w->args->registry};
 	struct props props;
-	bool has_registry;
 
 	props_init(&props);
-	has_registry =
-		props_parse(&props, (const char *)settings->data, settings->len, NULL) == 0 &&
-		config_names_registry(&args, NULL, &props, w->arena);
+	if (props_parse(&props, (const char *)settings->data, settings->len, NULL) == 0) {
+		const char *protect = props_get(&props, PROTECT_KEY);
+
+		w->has_registry = config_names_registry(&args, NULL, &props, w->arena);
+		w->are_services_read_only = protect && strcmp(protect, "read-only") == 0;
+	}
 	props_fini(&props);
-	return has_registry;
 }
 
 /* Reads the settings once, for the page's client and for all commands. */
@@ -177,7 +179,7 @@ static int web_connect(struct web *w, struct connection *connection, struct err 
 	if (rc == 0 && text.failed)
 		rc = err_set(err, E_TOO_LARGE, "the settings are too large for a config file");
 	if (rc == 0) {
-		w->has_registry = web_has_registry(w, &text);
+		web_find_services(w, &text);
 		w->config_fd = memory_file(text.data, text.len);
 		if (w->config_fd < 0)
 			rc = err_sys(err, -errno, "cannot store the settings for commands");

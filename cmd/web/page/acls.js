@@ -2,6 +2,7 @@
 import { openDialog } from "./dialog.js";
 import { el } from "./dom.js";
 import { listView } from "./lists.js";
+import { changeProps } from "./protect.js";
 
 const COMMON = "ALL DESCRIBE";
 const CONFIGS = "DESCRIBE_CONFIGS ALTER_CONFIGS";
@@ -84,6 +85,15 @@ function removeAcl(acl, done) {
 	});
 }
 
+function explain({ message }) {
+	if (!/no authorizer/i.test(message)) return null;
+	return [
+		"This cluster has no authorizer, so it has no ACLs, and every client may do everything.",
+		"The broker config `authorizer.class.name` enables one. A lab that is created with " +
+			"`kavka lab up --secure` has it.",
+	];
+}
+
 export function aclsView() {
 	/* A broker may not know of the change yet, so the list takes it from the command's output. */
 	function apply({ output }) {
@@ -96,12 +106,13 @@ export function aclsView() {
 	}
 
 	const removeButton = (acl) =>
-		el("button.quiet", { type: "button", click: () => removeAcl(acl, apply) }, "Remove");
+		el("button.quiet", changeProps(() => removeAcl(acl, apply)), "Remove");
 	const view = listView({
 		order: { command: "acls list" },
 		label: "ACLs",
 		empty: "No such ACL.",
 		action: ["Add an ACL", () => addAcl(apply)],
+		explain,
 		columns: [
 			["Principal", (acl) => acl.principal],
 			["Permission", (acl) => acl.permissionType],

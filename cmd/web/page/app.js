@@ -9,6 +9,7 @@ import { groupsView } from "./groups.js";
 import { labView } from "./lab.js";
 import { lessonsView } from "./lessons.js";
 import { transactionsView } from "./lists.js";
+import { PROTECTED } from "./protect.js";
 import { schemasView } from "./schemas.js";
 import { about, fault, listen } from "./server.js";
 import { shellBar } from "./shell.js";
@@ -95,6 +96,7 @@ async function start() {
 		return;
 	}
 	setText(server, `${about.profile ?? about.server}${about.owner ? "" : " · read-only"}`);
+	if (about.owner && about.readOnly) lost.after(el("p.protected", PROTECTED));
 	nav.append(...offered().map(([name, text]) => el("a", { href: `#${name}` }, text)));
 	addEventListener("hashchange", show);
 	document.querySelector(".skip").addEventListener("click", (event) => {

@@ -4,7 +4,7 @@ import { el, linkTo } from "./dom.js";
 import { listing } from "./listing.js";
 import { about, cluster } from "./server.js";
 import { shellShow } from "./shell.js";
-import { table } from "./table.js";
+import { segments, table } from "./table.js";
 import { sources } from "./topic.js";
 import { bytes, count, partitionName, rate, unknown } from "./words.js";
 
@@ -62,7 +62,7 @@ function oneBroker(broker) {
 		empty: "No such directory.",
 		key: (dir) => dir.logDir,
 		columns: [
-			["Directory", (dir) => dir.logDir],
+			["Directory", (dir) => dir.logDir, segments, "prose"],
 			["State", (dir) => dir.error ?? (dir.isCordoned ? "cordoned" : "online")],
 			["Replicas", (dir) => (dir.error ? null : dir.partitions.length), count, "number minor"],
 			["Size", size, bytes, "number"],
@@ -70,14 +70,15 @@ function oneBroker(broker) {
 			["Disk size", (dir) => dir.totalBytes, bytes, "number minor"],
 		],
 	});
+	const value = (one) => (one.sensitive ? "(secret)" : one.value || "(empty)");
 	const configs = listing({
 		order,
 		rows: ([{ configs: all }]) => all,
 		label: "Configs",
 		empty: "No such config.",
 		columns: [
-			["Name", (one) => one.name],
-			["Value", (one) => (one.sensitive ? "(secret)" : one.value || "(empty)")],
+			["Name", (one) => one.name, segments, "prose"],
+			["Value", value, segments, "prose"],
 			["Source", (one) => sources[one.source] ?? one.source, String, "minor"],
 		],
 	});

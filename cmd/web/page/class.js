@@ -1,15 +1,24 @@
 /* The students of a lab: their progress in the lessons, their grades, partitions and passwords. */
 import { openDialog, openNotice } from "./dialog.js";
 import { el, setText } from "./dom.js";
-import { cluster, run } from "./server.js";
+import { explanation } from "./listing.js";
+import { changeProps } from "./protect.js";
+import { cluster, EXIT, run } from "./server.js";
 import { shellLine, shellShow } from "./shell.js";
 import { table } from "./table.js";
-import { count } from "./words.js";
+import { count, moment } from "./words.js";
 
 const REFRESH_MS = 5000;
+const BARS_MAX = 5; /* with more lessons, their columns are narrow */
 const order = { command: "lab students" };
 
 const button = (text, click) => el("button.quiet", { type: "button", click }, text);
+const changeButton = (text, click) => el("button.quiet", changeProps(click), text);
+
+const NO_CLASS = [
+	"This lab has no students.",
+	"`kavka lab up --students FILE` enrols those of a class list, in a new or a secure lab.",
+];
 
 function partitionsOf({ prefix }) {
 	return cluster.topics
@@ -59,7 +68,7 @@ function limitPartitions(student, done) {
 	});
 }
 
-function lessonColumn({ lesson, steps }) {
+function lessonColumn({ lesson, steps }, kind) {
 	const bar = (done) =>
 		el(
 			"span.steps-done",
@@ -67,30 +76,31 @@ function lessonColumn({ lesson, steps }) {
 			`${done}/${steps}`,
 		);
 
-	return [lesson, (student) => student.done[lesson] ?? 0, steps ? bar : String];
+	return [lesson, (student) => student.done[lesson] ?? 0, steps ? bar : String, kind];
 }
 
-/* The recorded passes that no longer hold. */
-const outdatedSteps = ({ steps }) =>
-	steps
-		.filter(({ result, currentResult }) => result === "passed" && currentResult === "failed")
-		.map(({ step }) => step);
+/* With the late work of a final grade, or else the recorded passes that no longer hold. */
+function gradeStatus({ status, steps, finalAt }) {
+	const isOutdated = ({ result, currentResult }) =>
+		result === "passed" && currentResult === "failed";
+	const [label, test] = finalAt ? ["late", ({ late }) => late] : ["failing now", isOutdated];
+	const numbers = steps.filter(test).map(({ step }) => step);
 
-function gradeStatus(grade) {
-	const steps = outdatedSteps(grade);
-
-	return steps.length ? `${grade.status} (failing now: step ${steps.join(", ")})` : grade.status;
+	return numbers.length ? `${status} (${label}: step ${numbers.join(", ")})` : status;
 }
+
+const showFinal = (time) => (time ? moment(Date.parse(time)).slice(0, -":00.000".length) : "");
 
 function gradeTable({ ids }) {
 	return table({
 		label: "Grades",
 		key: ({ lesson, user }) => `${lesson} ${user}`,
 		columns: [
-			["Lesson", (grade) => grade.lesson],
 			["Name", (grade) => grade.name],
+			["Lesson", (grade) => grade.lesson],
 			["Passed", (grade) => `${grade.passed}/${grade.graded}`],
 			["Status", gradeStatus],
+			["Final", (grade) => grade.finalAt ?? undefined, showFinal, "optional"],
 			...ids.map(({ title }, i) => [title, (grade) => grade.ids[i].value, String, "minor"]),
 		],
 	});
@@ -130,7 +140,7 @@ async function showGrades(node, lessons, students, options) {
 export function classView() {
 	const error = el("p.error", { role: "alert" });
 	const place = el("div");
-	const limitAll = button("Limit partitions", () => limitPartitions(null, load));
+	const limitAll = changeButton("Limit partitions", () => limitPartitions(null, load));
 	const grading = button("Grade", () => toggleGrades({}));
 	const preview = button("Preview grades", () => toggleGrades({ "dry-run": true }));
 	const grades = el("div");
@@ -161,8 +171,8 @@ export function classView() {
 		return el(
 			"span",
 			{ role: "group", "aria-label": user },
-			button("Limit", () => limitPartitions(student(), load)),
-			button("Reset password", () => resetPassword(student())),
+			changeButton("Limit", () => limitPartitions(student(), load)),
+			changeButton("Reset password", () => resetPassword(student())),
 		);
 	}
 
@@ -176,6 +186,7 @@ export function classView() {
 					i === 0 || assigned || students.some(({ done }) => done[lesson] > 0),
 			);
 		const columns = shown.map(({ lesson, steps }) => `${lesson}/${steps}`).join();
+		const kind = shown.length > BARS_MAX ? "narrow" : "";
 
 		if (columns !== begun) {
 			begun = columns;
@@ -185,7 +196,7 @@ export function classView() {
 				columns: [
 					["Name", (student) => student.name],
 					["User", (student) => student.user, String, "minor"],
-					...shown.map(lessonColumn),
+					...shown.map((lesson) => lessonColumn(lesson, kind)),
 					["Partitions", partitionsOf, count, "number"],
 					["Limit", (student) => student.partitionLimit, count, "number"],
 					["Actions", (student) => student.user, actions, "actions"],
@@ -213,7 +224,9 @@ export function classView() {
 			preview.hidden = grading.hidden || place.hidden;
 			draw();
 		} catch (problem) {
-			setText(error, problem.message);
+			if (problem.exit !== EXIT.notFound || !problem.message.includes("has no students"))
+				setText(error, problem.message);
+			else if (!place.firstChild) place.append(explanation(NO_CLASS));
 		}
 		pending--;
 	}

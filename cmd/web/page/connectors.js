@@ -3,7 +3,8 @@ import { openDialog } from "./dialog.js";
 import { address, el, linkTo, setText } from "./dom.js";
 import { listing } from "./listing.js";
 import { listView } from "./lists.js";
-import { run } from "./server.js";
+import { changeProps } from "./protect.js";
+import { EXIT, run } from "./server.js";
 import { shellShow } from "./shell.js";
 import { count } from "./words.js";
 
@@ -26,7 +27,7 @@ function oneConnector(name) {
 		const title = `${button} ${name}?`;
 		const click = () => openDialog({ title, text, button, order, isService: true, done: load });
 
-		return el("button.quiet", { type: "button", click }, button);
+		return el("button.quiet", changeProps(click, true), button);
 	});
 
 	function load() {
@@ -39,7 +40,7 @@ function oneConnector(name) {
 					["Task", (one) => one.task, (task) => String(task ?? "connector")],
 					["State", (one) => one.state, showState],
 					["Worker", (one) => one.worker ?? "", String, "minor"],
-					["Error", (one) => one.trace ?? "", showTrace],
+					["Error", (one) => one.trace ?? "", showTrace, "prose"],
 				],
 			}),
 			el("h2", "Offsets"),
@@ -110,6 +111,19 @@ function createConnector() {
 	);
 }
 
+/* Without a URL, the command tries the default worker if the Kafka cluster is local. */
+function explain({ exit, message }) {
+	const isDefault = exit === EXIT.unreachable && message.includes("localhost:8083");
+
+	if (!isDefault && !message.includes("no Connect cluster is configured")) return null;
+	return [
+		`No Connect worker is ${isDefault ? "running at localhost:8083" : "configured"}. Kafka ` +
+			"Connect copies records between topics and other systems, such as databases.",
+		"`kavka help connect` shows how to start a worker. To use one elsewhere, run " +
+			"`kavka web --connect URL`, or set `connect.url` in the profile.",
+	];
+}
+
 export function connectorsView({ words }) {
 	if (words.length > 0) return oneConnector(words[0]);
 	return listView({
@@ -117,6 +131,8 @@ export function connectorsView({ words }) {
 		label: "Connectors",
 		empty: "No such connector.",
 		action: ["Create a connector", createConnector],
+		isService: true,
+		explain,
 		columns: [
 			["Connector", (one) => one.connector, linkTo("connectors")],
 			["Type", (one) => one.type ?? "", String, "minor"],

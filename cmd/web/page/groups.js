@@ -2,6 +2,7 @@
 import { charts } from "./chart.js";
 import { el, linkTo, setText, showEach } from "./dom.js";
 import { openDialog, timeInput } from "./dialog.js";
+import { changeProps } from "./protect.js";
 import { about, cluster } from "./server.js";
 import { shellShow } from "./shell.js";
 import { table } from "./table.js";
@@ -82,6 +83,19 @@ const targets = [
 ];
 
 const partition = (one) => partitionName(one.topic, one.partition);
+
+function deleteGroup(group) {
+	openDialog({
+		title: `Delete ${group}?`,
+		text: "Its offsets are deleted permanently. The group must be empty.",
+		button: "Delete",
+		isHarmful: true,
+		order: () => ({ command: "groups delete", options: { group } }),
+		done() {
+			location.hash = "#groups";
+		},
+	});
+}
 
 function resetPreview(planned, offsets) {
 	const now = new Map(offsets.map((one) => [partition(one), one.currentOffset]));
@@ -259,27 +273,10 @@ function oneGroup(group) {
 				el(
 					"div.buttons",
 					{ hidden: !about.owner },
-					el(
-						"button.quiet",
-						{
-							type: "button",
-							click: () =>
-								openDialog({
-									title: `Delete ${group}?`,
-									text: "Its offsets are deleted permanently. The group must be empty.",
-									button: "Delete",
-									isHarmful: true,
-									order: () => ({ command: "groups delete", options: { group } }),
-									done: () => {
-										location.hash = "#groups";
-									},
-								}),
-						},
-						"Delete",
-					),
+					el("button.quiet", changeProps(() => deleteGroup(group)), "Delete"),
 					el(
 						"button.main",
-						{ type: "button", click: () => resetOffsets(group, () => rows) },
+						changeProps(() => resetOffsets(group, () => rows)),
 						"Reset offsets",
 					),
 				),

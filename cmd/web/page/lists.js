@@ -1,12 +1,14 @@
 /* Views that list the output of one command. */
 import { el } from "./dom.js";
 import { listing } from "./listing.js";
+import { changeProps } from "./protect.js";
 import { shellShow } from "./shell.js";
 
-/* `action`, if any, is [text, click] of a button. The view's `list` is the element of listing(). */
-export function listView({ action, ...layout }) {
-	const list = listing(layout);
-	const button = action && el("button.main", { type: "button", click: action[1] }, action[0]);
+/* `action`, if any, is [text, click] of a button that begins a change; `isService` is as for
+ * openDialog(). The view's `list` is the element of listing(). */
+export function listView({ action, isService, ...layout }) {
+	const button = action && el("button.main", changeProps(action[1], isService), action[0]);
+	const list = listing({ ...layout, explained: () => button?.remove() });
 
 	shellShow(layout.order);
 	return {

@@ -284,6 +284,13 @@ export function recordsPart({ topic, home, query }) {
 		el("button.main", "Read"),
 	);
 
+	/* On a phone, the form follows the records. */
+	const toFilters = el(
+		"button.quiet.to-filters",
+		{ type: "button", click: () => form.scrollIntoView() },
+		"Filters",
+	);
+
 	function go(wanted) {
 		const next = `${home}/records?${new URLSearchParams(wanted)}`;
 
@@ -452,9 +459,9 @@ export function recordsPart({ topic, home, query }) {
 	load();
 	return {
 		node: el(
-			"div",
+			"div.browser",
 			form,
-			el("div.head", state, el("div.buttons", downloads)),
+			el("div.head", state, el("div.buttons", toFilters, downloads)),
 			scope,
 			el(
 				"div.titles",

@@ -4,8 +4,9 @@ import { diff } from "./diff.js";
 import { address, el, linkTo, setText } from "./dom.js";
 import { listing } from "./listing.js";
 import { listView } from "./lists.js";
+import { changeProps, isProtected } from "./protect.js";
 import { readable } from "./records.js";
-import { run } from "./server.js";
+import { about, run } from "./server.js";
 import { shellLine, shellRun, showOrder } from "./shell.js";
 import { count } from "./words.js";
 
@@ -116,14 +117,14 @@ function oneSubject([subject, version = "latest"]) {
 	const state = el("p.intro", { role: "status" });
 	const text = el("pre.schema");
 	const link = (one) => el("a", { href: address("schemas", subject, one) }, one);
-	const next = el("button.main", { type: "button", disabled: true }, "New version");
+	const next = el("button.main", { ...changeProps(null, true), disabled: true }, "New version");
 
 	shellRun({ command: "registry show", arguments: [subject, version] })
 		.then(({ output: [one] }) => {
 			setText(state, `Version ${one.version}, id ${one.id}, ${one.type}`);
 			setText(text, readable(one.schema));
 			next.addEventListener("click", () => register(one));
-			next.disabled = false;
+			next.disabled = isProtected(true);
 		})
 		.catch((problem) => setText(state, problem.message));
 	return {
@@ -146,12 +147,22 @@ function oneSubject([subject, version = "latest"]) {
 }
 
 export function schemasView({ words }) {
-	if (words.length > 0) return oneSubject(words);
+	if (words.length > 0 && about.registry) return oneSubject(words);
 	return listView({
 		order: { command: "registry list" },
 		label: "Schemas",
 		empty: "No such subject.",
 		action: ["Register a schema", () => register()],
+		isService: true,
+		explain: () =>
+			!about.registry && [
+				"No schema registry is configured. A registry stores the schemas of Avro, " +
+					"Protobuf and JSON records.",
+				about.lab
+					? "Start one with `kavka lab up --registry`, and restart `kavka web`."
+					: "To use one, run `kavka web --registry URL`, or set `schema.registry.url` " +
+						"in the profile.",
+			],
 		columns: [
 			["Subject", (one) => one.subject, linkTo("schemas")],
 			["Version", (one) => one.version, count, "number"],

@@ -10,6 +10,8 @@ export let fault = null;
 /* The newest first: { timestamp, text, key }. */
 export let happened = [];
 
+export const EXIT = { unreachable: 3, denied: 4, notFound: 5 };
+
 const RECONNECT_MS = 3000;
 const HAPPENED_MAX = 200;
 let happenedCount = 0;
@@ -56,8 +58,8 @@ async function answer(request) {
 }
 
 /* Runs a kavka command: { command, options, arguments, input }. Returns { line, output, error }, or
- * throws the command's error message, with its `output`. Aborting `signal` terminates the
- * command. */
+ * throws the command's error message, with its `output` and `exit` status. Aborting `signal`
+ * terminates the command. */
 export async function run(order, signal) {
 	const said = await answer(
 		fetch(api("run"), {
@@ -72,7 +74,10 @@ export async function run(order, signal) {
 	/* With --json, some commands report a failure only in their output. */
 	const cause = said.error.trim() || said.output.find((one) => one.error)?.error;
 
-	throw Object.assign(new Error(cause ?? `exit status ${said.exit}`), { output: said.output });
+	throw Object.assign(new Error(cause ?? `exit status ${said.exit}`), {
+		output: said.output,
+		exit: said.exit,
+	});
 }
 
 /* The replicas of a partition that have fallen behind, unlike those that a move is adding. */

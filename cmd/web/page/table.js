@@ -4,9 +4,18 @@ import { count } from "./words.js";
 
 const ROWS_SHOWN = 100;
 
+/* For "prose": a config name, path or list that wraps only after its separators. */
+export function segments(text) {
+	return el(
+		"span.segments",
+		text.split(/(?<=[,/ ]|\D\.)/).map((part) => el("span", part)),
+	);
+}
+
 /* `columns`: [title, value(item), show(value), kind]. `show` gives text or an element, without it
  * the value is shown; `kind` may be "number", "actions" for buttons, and "minor" for what phones
  * leave out, and "optional" for a column that is hidden while no item defines its value.
+ * Only "prose" wraps, and a "narrow" column has a vertical title.
  * `key(item)` names a row. Gives { node, update(items) }. */
 export function table({ label, columns, key, empty }) {
 	let items = [];

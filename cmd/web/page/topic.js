@@ -3,6 +3,7 @@ import { charts } from "./chart.js";
 import { address, el, setAttribute, setText, showEach } from "./dom.js";
 import { openDialog } from "./dialog.js";
 import { logPart } from "./log.js";
+import { changeProps } from "./protect.js";
 import { recordsPart } from "./records.js";
 import { about, cluster, outOfSync, run } from "./server.js";
 import { shellShow } from "./shell.js";
@@ -104,7 +105,7 @@ function configsPart({ topic }) {
 		let config = first;
 		const back = el(
 			"button.quiet",
-			{ type: "button", click: () => reset(config) },
+			changeProps(() => reset(config)),
 			"Reset",
 		);
 
@@ -121,11 +122,10 @@ function configsPart({ topic }) {
 					el(
 						"button.quiet",
 						{
-							type: "button",
+							...changeProps(() => change(config)),
 							"aria-label": `Change ${first.name}`,
-							click: () => change(config),
 						},
-						"Actions",
+						"Change",
 					),
 				),
 			),
@@ -221,7 +221,7 @@ export function topicView({ words: [topic, which = ""], query }) {
 	const offered = about.owner ? parts : parts.slice(0, 2);
 	const part = (offered.find(([name]) => name === which) ?? parts[0])[2]({ topic, home, query });
 	const button = (text, click, kind = "quiet") =>
-		el("button", { type: "button", class: kind, click }, text);
+		el("button", { ...changeProps(click), class: kind }, text);
 
 	return {
 		title: topic,

@@ -1,6 +1,7 @@
 /* All topics, or one of them. */
 import { address, el, linkTo } from "./dom.js";
 import { openDialog } from "./dialog.js";
+import { changeProps } from "./protect.js";
 import { about, cluster } from "./server.js";
 import { shellShow } from "./shell.js";
 import { table } from "./table.js";
@@ -110,7 +111,7 @@ function allTopics() {
 				"header.head",
 				el("h1", "Topics"),
 				about.owner &&
-					el("button.main", { type: "button", click: createTopic }, "Create a topic"),
+					el("button.main", changeProps(createTopic), "Create a topic"),
 			),
 			el("div.tools", search, el("label", internal, "Show internal topics")),
 			topics.node,

@@ -1,5 +1,6 @@
 /* The lab's sample producers and consumers, with buttons to add, slow, stop and kill them. */
 import { el, setAttribute, setText, showEach } from "./dom.js";
+import { changeProps } from "./protect.js";
 import { run } from "./server.js";
 import { shellRun } from "./shell.js";
 import { count } from "./words.js";
@@ -100,8 +101,8 @@ export function trafficPanel() {
 			el(
 				"div",
 				name,
-				button("Add producer", () => add("producer")),
-				button("Add consumer", () => add("consumer")),
+				el("button.quiet", changeProps(() => add("producer")), "Add producer"),
+				el("button.quiet", changeProps(() => add("consumer")), "Add consumer"),
 			),
 			error,
 			rows,
