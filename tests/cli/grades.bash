@@ -33,7 +33,8 @@ class_of()
 # step COMMAND WANT [FIELD]: a step of a lesson, with one check.
 step()
 {
-	printf 'step: Do it.\n%s\ncheck: kavka %s\nwant: %s\nfound: {count}\nelse: {count}\n' "${3:-}" "$1" "$2"
+	printf 'step: Do it.\n%s\ncheck: kavka %s\nwant: %s\nfound: {count}\nelse: {count}\n' \
+		"${3:-}" "$1" "$2"
 }
 
 # assign NAME [OPTION...]: a lesson with the steps on standard input.
@@ -53,7 +54,8 @@ ham_steps()
 # sheet ARGUMENT...: "ann=2 ben=0!+1" are the passed steps, whether they are final, and late steps.
 sheet()
 {
-	kavka lab grade "$@" --json | jq -r '"\(.user)=\(.passed)" + (if .finalAt then "!" else "" end) +
+	kavka lab grade "$@" --json | jq -r '"\(.user)=\(.passed)" +
+		(if .finalAt then "!" else "" end) +
 		([.steps[] | select(.late) | "+\(.step)"] | join(""))' | xargs
 }
 

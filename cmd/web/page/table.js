@@ -8,7 +8,7 @@ const ROWS_SHOWN = 100;
 export function segments(text) {
 	return el(
 		"span.segments",
-		text.split(/(?<=[,/ ]|\D\.)/).map((part) => el("span", part)),
+		text.split(/(?<=[,/ ]|\D\.)(?!\/)/).map((part) => el("span", part)),
 	);
 }
 
