@@ -270,7 +270,6 @@ static void child_run(struct launch *l)
 
 	close(l->report[0]);
 	fds_close(&l->lifeline[1], 1);
-	lifeline[0] = lifeline[1] = -1; /* our own children need another one */
 	child_assign_fds(l);
 
 	if (o->group == SUBPROCESS_NEW_GROUP && setpgid(0, 0) < 0)
@@ -296,6 +295,7 @@ static void child_run(struct launch *l)
 		child_fail(l, NULL);
 	}
 	close(l->report[1]);
+	lifeline[0] = lifeline[1] = -1; /* our own children need another one */
 }
 
 /* ---- In the parent --------------------------------------------------------------------------- */
@@ -357,16 +357,44 @@ static int launch_prepare(struct launch *l, struct subprocess *out)
 	return 0;
 }
 
+#ifdef OS_LINUX
+/* Runs in the parent's memory until exec, so it changes only a copy of `shared`. */
+static NORETURN __attribute__((noinline)) void child_exec(const struct launch *shared)
+{
+	struct launch own = *shared;
+
+	child_run(&own);
+	_exit(STATUS_NOT_STARTED);
+}
+#endif
+
+/* As fork(), except that the child may execute its program without returning. Copying our page
+ * tables costs about half as much as a short command. A change of user and a watchdog need the
+ * copy, since both alter the state of the C library. */
+static pid_t launch_fork(UNUSED const struct launch *l)
+{
+#ifdef OS_LINUX
+	if (l->path && !l->options->user && l->lifeline[0] < 0) {
+		pid_t pid = vfork(); /* NOLINT(clang-analyzer-security.insecureAPI.vfork) */
+
+		if (pid == 0)
+			child_exec(l); /* NOLINT(clang-analyzer-unix.Vfork) */
+		return pid;
+	}
+#endif
+	return fork();
+}
+
 /* The child's id, 0 in the child, or -errno. Signals stay blocked in the child, until it has reset
  * their handlers. */
-static pid_t fork_with_signals_blocked(void)
+static pid_t fork_with_signals_blocked(const struct launch *l)
 {
 	sigset_t all, previous;
 	pid_t pid;
 
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &previous);
-	pid = fork();
+	pid = launch_fork(l);
 	if (pid < 0)
 		pid = -errno;
 	if (pid != 0)
@@ -404,7 +432,7 @@ static int launch(struct subprocess *out, const struct subprocess_options *optio
 		.report = {-1, -1},
 	};
 	int rc = launch_prepare(&l, out);
-	pid_t pid = rc < 0 ? rc : fork_with_signals_blocked();
+	pid_t pid = rc < 0 ? rc : fork_with_signals_blocked(&l);
 
 	if (pid == 0) {
 		fds_close(out->pipes, ARRAY_LEN(out->pipes));
