@@ -42,6 +42,7 @@
 
 #include "client/client.h"
 #include "wire/batch.h"
+#include "wire/batch_times.h"
 
 struct consumer;
 
@@ -94,6 +95,7 @@ struct consumer_batch {
 	int64_t high_watermark, log_start_offset, last_stable_offset;
 	int32_t leader_epoch;
 	bool is_log_append_time;	/* what the timestamps are */
+	bool is_aborted;		/* see options.marks_aborted */
 	/* With options.whole_batches, instead of `records`: one batch of magic 2, whose records
 	 * below `position` are not meant. Its `data` is NULL if the position has only moved. */
 	struct batch whole;
@@ -127,8 +129,13 @@ struct consumer_options {
 	 * to their next owner. The caller drops it and calls consumer_rewind(). */
 	void (*settle)(void *ctx);
 	/* A rebalance is about to revoke partitions. True: it waits for consumer_allow_rebalance(),
-	 * so that the caller can commit outside of a callback. Not with enable.auto.commit. */
+	 * so that the caller can finish or commit outside of a callback. Only for a member. */
 	bool (*delays_rebalance)(void *ctx);
+	/* The member stays however rarely it polls. max.poll.interval.ms still limits how long the
+	 * group waits for it in a rebalance. */
+	bool ignores_poll_interval;
+	/* Under read_uncommitted, a batch `is_aborted` if its abort marker was fetched with it. */
+	bool marks_aborted;
 	/* A new leader lacks the offsets from `end_offset` on, which were fetched before. NULL:
 	 * that is warned of. */
 	void (*truncated)(void *ctx, struct str topic, int32_t partition, int64_t end_offset);
@@ -202,6 +209,9 @@ void consumer_check_poll_interval(struct consumer *k);
  * to be handed out, OFFSET_NONE if not known yet). Strings are borrowed until the next poll. */
 size_t consumer_assignment(const struct consumer *k, struct position *out, size_t max);
 int64_t consumer_position(const struct consumer *k, struct str topic, int32_t partition);
+/* Samples the partition's records that are fetched, and not yet handed out. */
+void consumer_peek_timestamps(const struct consumer *k, struct str topic, int32_t partition,
+			      timestamp_fn *each, void *ctx);
 /* In a share group, the offset after the highest one that this member has received; 0: none. */
 int64_t consumer_share_end_offset(const struct consumer *k, struct str topic, int32_t partition);
 /* The leader epoch of the offset before the position; -1: not known. */

@@ -84,6 +84,11 @@ static bool aborted_has(const struct fetched *f, int64_t producer_id)
 	return false;
 }
 
+static bool aborted_has_batch(const struct fetched *f, const struct batch *b)
+{
+	return batch_is_transactional(b) && aborted_has(f, b->producer_id);
+}
+
 /* With tiered storage a transaction can be listed twice, and one marker ends it. */
 static void aborted_begin(struct fetched *f, int64_t last_offset)
 {
@@ -200,12 +205,11 @@ static int decode_open(struct consumer *k, struct fetched *f, struct consumer_ba
 		if (k->options.whole_batches &&
 		    b.base_offset > MAX(part->position, f->log_start_offset))
 			out->is_compacted = true;
-		if (k->settings.is_committed_only && batch_has_producer_id(&b))
+		if (batch_has_producer_id(&b))
 			aborted_begin(f, batch_last_offset(&b));
 		if (batch_is_control(&b)) {
 			decode_control(k, f, &b);
-		} else if (!k->settings.is_committed_only || !batch_is_transactional(&b) ||
-			   !aborted_has(f, b.producer_id)) {
+		} else if (!k->settings.is_committed_only || !aborted_has_batch(f, &b)) {
 			if (k->options.whole_batches) {
 				k->iter.batch = b;
 				return 1;
@@ -255,6 +259,7 @@ static int decode_records(struct consumer *k, struct kpart *part, size_t max,
 	part->position_epoch = b->partition_leader_epoch;
 	out->leader_epoch = b->partition_leader_epoch;
 	out->is_log_append_time = batch_is_log_append_time(b);
+	out->is_aborted = aborted_has_batch(k->current, b);
 	return rc < 0 ? decode_bad(part, b->base_offset, E_CORRUPT, "has a malformed record", err)
 		      : 0;
 }
@@ -309,7 +314,8 @@ static int decode_current(struct consumer *k, struct consumer_batch *out, struct
 			if (rc == 0)
 				break;
 			if (out->count > 0 &&
-			    batch_is_log_append_time(&k->iter.batch) != out->is_log_append_time)
+			    (batch_is_log_append_time(&k->iter.batch) != out->is_log_append_time ||
+			     aborted_has_batch(f, &k->iter.batch) != out->is_aborted))
 				break;
 		}
 		rc = decode_records(k, part, max, out, err);

@@ -326,13 +326,9 @@ static void member_rejoin(struct consumer *k)
 	member_committed(k);
 }
 
-bool member_commit(struct consumer *k)
+/* True if a commit is under way, which ends in member_committed(). */
+static bool member_auto_commit(struct consumer *k)
 {
-	member_settle(k);
-	if (k->options.delays_rebalance && k->options.delays_rebalance(k->options.ctx)) {
-		member_move(k, MEMBER_DELAYED);
-		return true;
-	}
 	if (!k->settings.auto_commit)
 		return false;
 	if (k->commit.state == COMMIT_IDLE)
@@ -342,12 +338,23 @@ bool member_commit(struct consumer *k)
 	return true;
 }
 
+bool member_commit(struct consumer *k)
+{
+	member_settle(k);
+	if (k->options.delays_rebalance && k->options.delays_rebalance(k->options.ctx)) {
+		member_move(k, MEMBER_DELAYED);
+		return true;
+	}
+	return member_auto_commit(k);
+}
+
 void consumer_allow_rebalance(struct consumer *k)
 {
 	if (k->member.state != MEMBER_DELAYED)
 		return;
 	member_move(k, MEMBER_COMMITTING);
-	member_committed(k);
+	if (!member_auto_commit(k))
+		member_committed(k);
 }
 
 void member_committed(struct consumer *k)
@@ -881,7 +888,7 @@ void consumer_check_poll_interval(struct consumer *k)
 
 	/* consumer_close() leaves by itself, after its last commit. */
 	if (!member_is_beating(m) || k->phase != CONSUMER_ACTIVE ||
-	    client_now(k->client) - m->last_poll_ms <= max_ms)
+	    k->options.ignores_poll_interval || client_now(k->client) - m->last_poll_ms <= max_ms)
 		return;
 	say_warn("group %.*s: max.poll.interval.ms exceeded, leaving the group", STR(m->group));
 	if (member_leave(k, &err) < 0)
