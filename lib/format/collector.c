@@ -19,7 +19,7 @@ struct entry {
 	int32_t partition;
 	uint32_t key_len, value_len, headers_len, header_count;
 	uint16_t topic_len;
-	bool has_key : 1, has_value : 1, is_log_append_time : 1;
+	bool has_key : 1, has_value : 1, is_log_append_time : 1, is_aborted : 1;
 	uint8_t bytes[]; /* topic, NUL, key, value, headers */
 };
 
@@ -84,6 +84,7 @@ static struct entry *entry_new(struct collector *c, const struct record_view *v)
 		.has_key = r->key.data != NULL,
 		.has_value = r->value.data != NULL,
 		.is_log_append_time = v->is_log_append_time,
+		.is_aborted = v->is_aborted,
 	};
 	struct entry *e = xmalloc(entry_size(&head));
 	uint8_t *to = e->bytes;
@@ -259,6 +260,7 @@ const struct record_view *collector_get(struct collector *c, size_t index)
 		.topic = {(const char *)e->bytes, e->topic_len},
 		.partition = e->partition,
 		.is_log_append_time = e->is_log_append_time,
+		.is_aborted = e->is_aborted,
 		.record = &c->record,
 	};
 	return &c->view;

@@ -29,6 +29,7 @@ struct csv_format {
 	struct map by_name;
 	struct csv_output_column *key; /* NULL: none */
 	bool knows_columns;
+	int64_t tombstone_count;
 	uint64_t header_end; /* its position in the output; 0: not printed */
 	struct out row, text, guarded;
 };
@@ -332,6 +333,7 @@ int csv_format_print(struct csv_format *c, struct formatter *f, const struct rec
 		return rc;
 	if (header_len > 0)
 		c->header_end = pos + header_len;
+	c->tombstone_count += c->key && !v->record->value.data;
 	print_data(out_str(&c->row));
 	return 0;
 }
@@ -348,4 +350,9 @@ const char *csv_format_warning(struct csv_format *c)
 	return c->text.len > 0 ? arena_printf(&c->arena, "--columns: no record had a field %.*s",
 					      STR(out_str(&c->text)))
 			       : NULL;
+}
+
+int64_t csv_format_tombstone_count(const struct csv_format *c)
+{
+	return c ? c->tombstone_count : 0;
 }

@@ -29,6 +29,8 @@ MUST_USE int csv_format_print(struct csv_format *c, struct formatter *f,
 /* After the last row: names the columns that no record had, which may be mistyped. NULL if there
  * are none, or if `c` is NULL. */
 const char *csv_format_warning(struct csv_format *c);
+/* The rows that stand for a deleted key. 0 if `c` is NULL. */
+int64_t csv_format_tombstone_count(const struct csv_format *c);
 
 #include "format/csv_opts.def"
 

@@ -1,8 +1,10 @@
+#define SAY_PLACE "format/template"
 #include "format/template.h"
 
 #include "base/calendar.h"
 #include "base/java_date.h"
 #include "base/mem.h"
+#include "base/say.h"
 #include "output/print.h"
 
 #include <stdlib.h>
@@ -47,6 +49,11 @@ static int template_escape(const char **text)
 
 		memcpy(digits, s + is_hex, len);
 		byte = strtol(digits, NULL, is_hex ? 16 : 10);
+		/* Only those with a leading zero are evidently meant as octal. */
+		if (*s == '0' && strspn(digits, "01234567") == len && digits[1] > '0' && digits[2])
+			say_warn("--format: \\%s is decimal, not octal as in printf; write "
+				 "\\x%02lx for the octal value, or \\x%02lx for this one",
+				 digits, strtol(digits, NULL, 8), byte);
 		*text = s + is_hex + len;
 		return len > 0 && byte <= UINT8_MAX ? (int)byte : -1;
 	}
