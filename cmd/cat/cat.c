@@ -40,8 +40,12 @@ static const struct opt cat_opts[] = {
 	 .summary = "Start at N, -N from the end, or @TIME",
 	 .help = "The start position: an offset, beginning, -N from the end, or @TIME (epoch "
 		 "milliseconds, or 2026-08-01T12:00:00)."},
+	{"since", OPT_STRING, AT(since), .arg = "time",
+	 .summary = "Start at a time, such as 1h (ago)",
+	 .help = "Start at this time, such as 1h or 2026-08-01; short for --offset @TIME."},
 	{"until", OPT_STRING, AT(until), .arg = "offset", .complete = COMPLETE_WORDS,
 	 .words = "end", .help = "Stop before this position, given as for --offset."},
+	OPTS_EXACT_TIMES(0),
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "count", .brief = 'c', .value = "-1",
 	 .min = -1, .max = INT64_MAX, .help = "Stop after this many records."},
 	{"isolation-level", OPT_STRING, AT(isolation_level), .arg = "isolation_level",
@@ -78,7 +82,8 @@ static const struct example cat_examples[] = {
 
 static const struct opt_group cat_opt_groups[] = {
 	{"Record selection",
-	 "topic partition offset max-messages until " SELECTION_OPT_NAMES " isolation-level"},
+	 "topic partition offset since max-messages until exact-times " SELECTION_OPT_NAMES
+	 " isolation-level"},
 	{"Tiered storage", "topic-id broker-config"},
 	{"Record formatting", "json format pretty output null"},
 	{"CSV output", CSV_OUTPUT_OPT_NAMES},
@@ -427,9 +432,16 @@ static int cat_check(struct cat *c, struct err *err)
 	if (!c->is_committed && strcmp(level, "read_uncommitted") != 0)
 		return err_set(err, E_USAGE,
 			       "--isolation-level must be read_uncommitted or read_committed");
+	if (opt_conflict(c->run, "since", "offset", err) < 0)
+		return E_USAGE;
+	if (c->args->since && place_parse_since(c->args->since, clock_wall_ms(), &c->from, err) < 0)
+		return err_add(err, E_USAGE, "--since");
 	rc = cat_place(&c->from, c->args->offset, "offset", err);
 	if (rc == 0)
 		rc = cat_place(&c->until, c->args->until, "until", err);
+	if (rc == 0)
+		rc = time_window_init(&c->times, c->from, c->until, c->args->exact_times, err);
+	zoneless_note(c->run, c->args->since);
 	zoneless_note(c->run, c->args->offset);
 	zoneless_note(c->run, c->args->until);
 
@@ -444,7 +456,6 @@ static int cat_all(struct cat *c)
 {
 	struct cat_dirs dirs = {0};
 	struct err err = {0};
-	const char *warning;
 	int code = EXIT_OK;
 
 	dirs.backups = arena_array(&c->run->arena, c->run->word_count, sizeof(*dirs.backups));
@@ -472,9 +483,8 @@ static int cat_all(struct cat *c)
 	for (size_t i = 0; i < dirs.tiered_count; i++)
 		tiered_store_close(dirs.tiered[i]);
 	free(dirs.items);
-	warning = csv_format_warning(c->decoding.formatter.csv);
-	if (warning)
-		output_note(c->run, "%s", warning);
+	caveats_report_csv(c->run, c->decoding.formatter.csv);
+	caveats_report_times(c->run, &c->times);
 	if (code == EXIT_OK && c->problem < 0)
 		code = c->printed_count > 0 ? EXIT_PARTIAL : EXIT_FAILED;
 	return code;

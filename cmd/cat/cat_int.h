@@ -4,6 +4,7 @@
 
 #include "cmd/cli/command.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/records/caveats.h"
 #include "cmd/cli/records/decoding.h"
 
 #include "backup/store.h"
@@ -15,13 +16,13 @@ struct cat_args {
 	struct opt_list topics;
 	const char *topic_id, *broker_config;
 	int64_t partition;
-	const char *offset, *until, *isolation_level;
+	const char *offset, *since, *until, *isolation_level;
 	int64_t max_messages;
 	const char *form; /* --output */
 	struct selection_args selection;
 	struct formatter_args formatter;
 	struct registry_args registry;
-	bool json;
+	bool json, exact_times;
 };
 
 /* A partition's directory, or its objects. */
@@ -61,6 +62,7 @@ struct cat {
 	struct decoding decoding;
 	struct compressor *compressor;
 	struct place from, until;
+	struct time_window times;
 	struct uuid topic_id; /* of --topic-id */
 	bool is_committed;  /* read_committed */
 	int64_t left_count; /* records still to be printed, < 0: no bound */

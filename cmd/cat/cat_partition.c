@@ -4,6 +4,7 @@
 #include "backup/bucket.h"
 #include "base/mem.h"
 #include "output/print.h"
+#include "wire/batch_times.h"
 #include "wire/crc32c.h"
 #include "wire/old_batch.h"
 
@@ -16,6 +17,8 @@
 
 #define SEGMENT_NAME_LEN 24 /* 00000000000000000000.log */
 #define SCAN_BYTES 16384
+/* How far beyond an end time to look for disorder: as far as a consumer's fetch reaches. */
+#define BEYOND_BYTES (INT64_C(1) << 20)
 /* A batch's checksum follows its magic and covers everything behind itself. */
 #define CHECKSUMMED_FROM (BATCH_PREFIX_BYTES + 4)
 
@@ -254,11 +257,14 @@ static int read_record(struct cat_read *r, const struct batch *b, const struct r
 	if (r->seeks_time && record->timestamp < c->from.value)
 		return 0;
 	r->seeks_time = false;
-	r->has_reached_time = c->until.kind == PLACE_TIME && record->timestamp >= c->until.value;
+	r->has_reached_time =
+		time_window_ends_early(&c->times) && record->timestamp >= c->times.end_ms;
 	if (record->offset >= r->end || c->left_count == 0 || r->has_reached_time) {
 		r->is_done = true;
 		return 0;
 	}
+	if (!time_window_takes(&c->times, record->timestamp))
+		return 0;
 	count = selector_run(c->decoding.selector, &view, &results, err);
 	if (count == 0)
 		return 0;
@@ -305,6 +311,8 @@ static int read_batch(struct cat_read *r, const struct batch *b, struct err *err
 	while (rc == 0 && !r->is_done && b->record_count > 0 &&
 	       (rc = record_next(&it, &record)) > 0)
 		rc = read_record(r, b, &record, err);
+	while (r->has_reached_time && record_next(&it, &record) > 0)
+		time_window_see_beyond(&r->c->times, record.timestamp);
 	return rc;
 }
 
@@ -362,6 +370,19 @@ static int read_next(struct cat_read *r, struct segment_file *f, struct err *err
 	return rc < 0 ? rc : 1;
 }
 
+/* Looks for disorder after the batch that has reached the end time. Damage there is no error. */
+static void look_beyond(struct cat_read *r, struct segment_file *f)
+{
+	int64_t end_pos = f->pos + BEYOND_BYTES, end_offset = MIN(r->end, r->segment_end);
+	struct err ignored = {0};
+	struct batch b;
+
+	while (f->pos < end_pos && segment_file_next(f, &b, &ignored) > 0)
+		if (b.magic == BATCH_MAGIC && batch_check(&b) == 0 && b.base_offset < end_offset &&
+		    is_visible(r, &b))
+			batch_sample_timestamps(&b, time_window_see_beyond, &r->c->times);
+}
+
 void cat_read_file(struct cat_read *r, struct segment_file *f, bool is_active,
 		   const struct err *cause)
 {
@@ -382,6 +403,8 @@ void cat_read_file(struct cat_read *r, struct segment_file *f, bool is_active,
 		 * cannot be known. */
 		rc = f->pos > pos ? 1 : rc;
 	} while (rc > 0 && !r->is_done);
+	if (r->has_reached_time)
+		look_beyond(r, f);
 	if (rc == 0 && !r->is_done && f->pos < f->end && !(is_active && is_being_written(f))) {
 		err_set(&err, E_CORRUPT, "%s: %" PRId64 " trailing bytes are not a batch", f->path,
 			f->end - f->pos);

@@ -26,6 +26,7 @@ struct analysis_partition {
 	int64_t unstable_count; /* offsets taken off the end because of an open transaction */
 	const char *error;      /* why it was not read to its end; NULL: none, or interrupted */
 	struct analysis_counts counts;
+	bool ends_at_time; /* the record at end_offset has reached the time of --until */
 };
 
 /* A batch at either end of the range counts as a whole. */

@@ -40,6 +40,7 @@ static const struct opt topics_opts[] = {
 	{"until", OPT_STRING, AT(until), .arg = "position", .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .complete = COMPLETE_WORDS, .words = "end", .summary = "Stop before this position",
 	 .help = "Stop before this position, given as for --offset; defaults to end."},
+	OPTS_EXACT_TIMES(OPT_OWN | OPT_NEEDS_VERB),
 	{"top-keys", OPT_INT, AT(top_keys), .arg = "count", .min = 1, .max = ANALYSIS_KEYS_MAX,
 	 .value = "10", .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .help = "How many of the most frequent keys to show."},
@@ -160,14 +161,14 @@ static const struct command *const topics_verbs[] = {
 	VERB("analyze", .flag = "analyze", .act = topics_analyze, .is_read_only = true,
 	     .object = "topic", .words = "topic",
 	     .summary = "show skew, frequent keys and record sizes",
-	     .options = "since offset until top-keys " KEY_DECODING_OPT_NAMES,
+	     .options = "since offset until exact-times top-keys " KEY_DECODING_OPT_NAMES,
 	     .ignores = PAGE_SIZE_OPT, .most_used = "since offset until top-keys key-schema json",
 	     .examples =
 		     EXAMPLES({"kavka topics analyze orders --since 1h", "analyze the last hour"})),
 	VERB("count", .flag = "analyze", .act = topics_analyze, .is_read_only = true,
 	     .object = "topic", .words = "topic",
 	     .summary = "count the committed records, by reading them",
-	     .options = "since offset until",
+	     .options = "since offset until exact-times",
 	     .ignores = PAGE_SIZE_OPT " top-keys " KEY_DECODING_OPT_NAMES,
 	     .examples =
 		     EXAMPLES({"kavka topics count orders", "count all records"},
@@ -193,7 +194,7 @@ static const struct opt_group topics_opt_groups[] = {
 	 "under-replicated-partitions unavailable-partitions under-min-isr-partitions "
 	 "at-min-isr-partitions topics-with-overrides sizes exclude-internal topic-id "
 	 "partition-size-limit-per-response"},
-	{"Analyzing", "since offset until top-keys"},
+	{"Analyzing", "since offset until exact-times top-keys"},
 	{"Analyzing: deserialization of keys", KEY_DECODING_OPT_NAMES},
 	{"Deleting", "if-exists yes"},
 	{0},

@@ -86,7 +86,9 @@ int topics_analyze_check(struct topics *t, struct err *err)
 		return err_add(err, E_USAGE, "--since");
 	zoneless_note(t->run, args->since ? args->since : args->offset);
 	zoneless_note(t->run, args->until);
-	return analyze_place(t->run, "until", args->until ? args->until : "end", &t->until, err);
+	if (analyze_place(t->run, "until", args->until ? args->until : "end", &t->until, err) < 0)
+		return E_USAGE;
+	return time_window_init(&t->times, t->from, t->until, args->exact_times, err);
 }
 
 /* Fills in the partitions and their leaders. */
@@ -136,6 +138,7 @@ static void scan_set_bounds(struct scan *s, const struct bounds *b)
 	}
 	p->start_offset = p->next_offset = b->start_offset;
 	p->end_offset = MAX(MIN(b->end_offset, b->log_end_offset), p->start_offset);
+	p->ends_at_time = t->until.kind == PLACE_TIME && p->end_offset < b->log_end_offset;
 	s->open_count -= analysis_partition_is_complete(p);
 	if (!bounds_is_held(b, t->until))
 		return;
@@ -159,6 +162,7 @@ static int scan_resolve(struct scan *s, struct err *err)
 
 	if (empty)
 		output_note(t->run, "%s", empty);
+	t->until = time_window_read_end(&t->times, t->until);
 	for (size_t i = 0; i < count; i++)
 		all[i] = (struct bounds){.topic = s->analysis->topic, .partition = (int32_t)i};
 
@@ -204,6 +208,7 @@ static int scan_count(struct scan *s, int32_t index, const struct batch *b)
 	struct analysis *a = s->analysis;
 	const struct analysis_partition *p = &a->partitions[index];
 	struct analysis_codec *codec = &a->codecs[batch_codec(b)];
+	struct time_window *times = &s->topics->times;
 	int64_t counted_before = p->counts.records;
 	size_t uncompressed_bytes = BATCH_HEADER_BYTES;
 	struct record_iter it;
@@ -214,7 +219,9 @@ static int scan_count(struct scan *s, int32_t index, const struct batch *b)
 		return rc;
 	for (rc = record_next(&it, &r); rc == 1; rc = record_next(&it, &r)) {
 		uncompressed_bytes += r.size_bytes;
-		if (r.offset >= p->next_offset && r.offset < p->end_offset)
+		if (r.offset >= p->end_offset)
+			time_window_see_beyond(times, r.timestamp);
+		else if (r.offset >= p->next_offset && time_window_takes(times, r.timestamp))
 			analysis_add_record(a, index, &r);
 	}
 	if (rc < 0 || p->counts.records == counted_before)
@@ -272,6 +279,9 @@ static void scan_take(struct scan *s, const struct consumer_batch *batch)
 	}
 	s->progress.bytes += (int64_t)batch->whole.size_bytes;
 	scan_advance(s, p, batch->next_offset);
+	if (!partition_is_open(p) && p->ends_at_time)
+		consumer_peek_timestamps(s->consumer, batch->topic, batch->partition,
+					 time_window_see_beyond, &s->topics->times);
 }
 
 /* Offsets mean nothing in a topic that was created again. */
@@ -404,6 +414,7 @@ static int scan_report(struct scan *s, struct err *err)
 		analysis_print_json(a, (size_t)t->args->top_keys);
 	else
 		analysis_print_text(a, (size_t)t->args->top_keys, t->arena);
+	caveats_report_times(t->run, &t->times);
 	for (int32_t i = 0; i < a->partition_count; i++) {
 		const char *error = a->partitions[i].error;
 

@@ -5,6 +5,7 @@
 #include "cmd/cli/command.h"
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/records/caveats.h"
 #include "cmd/cli/records/registry_opts.h"
 #include "cmd/cli/verb.h"
 
@@ -33,6 +34,7 @@ struct topics_args {
 	const char *idle;
 	bool ignored;
 	const char *since, *offset, *until;
+	bool exact_times;
 	int64_t top_keys;
 	struct registry_args registry;
 };
@@ -75,6 +77,7 @@ struct topics {
 	int64_t idle_ms;      /* of --idle */
 	int interrupted_code; /* the exit code if a signal has cut the action short; else 0 */
 	struct place from, until; /* of --analyze */
+	struct time_window times;
 };
 
 /* Names of topics in an arena, sorted. */

@@ -50,6 +50,8 @@ struct range {
 	struct err storage_failure;
 	bool has_begun; /* the group's first assignment was processed */
 	int64_t end_ms; /* records from this timestamp on are not shown; -1: no bound */
+	/* No record's timestamp ends a partition: it is read as far as it reaches at end_ms. */
+	bool ignores_timestamps;
 	/* Some partition gets its end_offset only once end_ms has passed. */
 	bool awaits_end_time;
 	/* Called for an out-of-range offset in `from`, which is then clamped to the log. If NULL,
@@ -90,7 +92,7 @@ static inline bool range_ends_at(const struct range *r, struct range_part *part,
 				 const struct record *record)
 {
 	if (part->end_offset < 0 || record->offset < part->end_offset) {
-		if (r->end_ms < 0 || record->timestamp < r->end_ms)
+		if (r->end_ms < 0 || record->timestamp < r->end_ms || r->ignores_timestamps)
 			return false;
 		part->is_held = false;
 	}
