@@ -3,6 +3,7 @@
 #include "cmd/cli/connection/name_prefix.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/process/signals.h"
+#include "cmd/cli/records/caveats.h"
 #include "cmd/cli/records/decoding.h"
 #include "cmd/cli/records/zoneless.h"
 #include "cmd/cli/terminal/progress.h"
@@ -23,6 +24,7 @@ struct copy_args {
 	struct selection_args selection;
 	struct formatter_args formatter;
 	const char *group, *offset, *until, *pipe, *origins, *partitioner;
+	bool exact_times;
 	int64_t max_messages, transaction_records, rate;
 	bool follow, json, dry_run, to_origin, no_commit;
 };
@@ -81,6 +83,7 @@ static const struct opt copy_opts[] = {
 		 "stopped."},
 	{"until", OPT_STRING, AT(until), .arg = "offset", .complete = COMPLETE_WORDS,
 	 .words = "end", .help = "The stop position; defaults to the current end offsets."},
+	OPTS_EXACT_TIMES(0),
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "count", .brief = 'c', .value = "-1",
 	 .min = -1, .max = INT64_MAX, .help = "Stop after this many records."},
 	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'G', .complete = COMPLETE_GROUP,
@@ -114,7 +117,7 @@ static const struct example copy_examples[] = {
 };
 
 static const struct opt_group copy_opt_groups[] = {
-	{"Record selection", "offset until follow max-messages " SELECTION_OPT_NAMES},
+	{"Record selection", "offset until exact-times follow max-messages " SELECTION_OPT_NAMES},
 	{"Replay", "to-origin origins rate"},
 	{"Transformation", "pipe json format partitioner"},
 	{"Deserialization for filters and --pipe", DECODING_OPT_NAMES},
@@ -163,7 +166,11 @@ static int copy_places(const struct copy_args *args, struct copy_options *o, str
 		o->until.kind = PLACE_TIME;
 	if (o->until.kind == PLACE_NONE && !args->follow)
 		o->until.kind = PLACE_END;
-	return 0;
+	if (args->exact_times && o->until.kind == PLACE_TIME && o->offset.kind == PLACE_NONE)
+		return err_set(err, E_USAGE,
+			       "--exact-times needs --offset: it reads beyond the end time, so no "
+			       "run can continue where the previous one stopped");
+	return time_window_init(&o->times, o->offset, o->until, args->exact_times, err);
 }
 
 static int copy_init_decoding(struct copy *c, struct err *err)
@@ -440,6 +447,7 @@ static int copy_until_done(struct copy *c)
 	rc = copying_run(c->copying, &err);
 	progress_end(&c->progress);
 	signals_stop(&c->signals);
+	caveats_report_times(c->run, copying_times(c->copying));
 	if (rc < 0)
 		code = help_failure(c->run, &err);
 	if (rc < 0 ? copying_count(c->copying) > 0 : copying_is_partial(c->copying))

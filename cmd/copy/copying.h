@@ -18,7 +18,7 @@
 #include "client/producer/key_partition.h"
 #include "format/formatter.h"
 #include "pattern/filter.h"
-#include "range/place.h"
+#include "range/time_window.h"
 #include "selector/selector.h"
 
 struct copying;
@@ -41,6 +41,7 @@ struct copy_options {
 	/* Where the run begins (PLACE_NONE: at the committed offsets) and ends (PLACE_NONE: never).
 	 * Neither is PLACE_STORED or PLACE_STOP_TIME. */
 	struct place offset, until;
+	struct time_window times; /* of these two */
 	/* Partitions that exist at the start and have no committed offset begin at their end. */
 	bool resets_to_end;
 	struct selector *selector; /* NULL: all records */
@@ -109,5 +110,7 @@ int64_t copying_written_count(const struct copying *c);
 bool copying_is_partial(const struct copying *c);
 void copying_each_topic(const struct copying *c,
 			void (*each)(void *ctx, const struct copy_result *), void *ctx);
+/* options.times, with the disorder that the run has seen. */
+const struct time_window *copying_times(const struct copying *c);
 
 #endif

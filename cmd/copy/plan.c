@@ -592,7 +592,8 @@ static int plan_ranges(struct copying *c, struct err *err)
 	/* An end time is searched from the start on. */
 	bool needs_start = plan_has_unresolved_seek(c) || until.kind == PLACE_TIME;
 
-	all = plan_bounds(c, needs_start ? c->options.offset : none, has_end ? until : none, err);
+	all = plan_bounds(c, needs_start ? c->options.offset : none,
+			  has_end ? time_window_read_end(&c->options.times, until) : none, err);
 	if (!all)
 		return err->code;
 	c->is_until_future = is_future;
@@ -692,7 +693,7 @@ int plan_update_ends(struct copying *c, const struct position *offsets, size_t c
 	free(checks);
 	if (rc == 0)
 		rc = history_check(c, offsets, count, err);
-	if (rc == 0 && c->options.until.kind == PLACE_TIME && !c->is_until_future)
+	if (rc == 0 && time_window_ends_early(&c->options.times) && !c->is_until_future)
 		rc = plan_resume_end_time(c, offsets, count, err);
 	return rc;
 }
