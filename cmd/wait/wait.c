@@ -3,6 +3,7 @@
 #include "cmd/cli/output.h"
 #include "cmd/cli/process/signals.h"
 #include "cmd/cli/terminal/progress.h"
+#include "cmd/wait/records.h"
 
 #include "base/clock.h"
 #include "base/units.h"
@@ -32,6 +33,9 @@ struct wait_args {
 	const char *timeout, *interval, *safe_to_stop;
 	int64_t brokers, members, max_lag;
 	bool ready, in_sync, stable, caught_up, once;
+	struct wait_records records;
+	struct selection_args selection;
+	struct registry_args registry;
 };
 
 #define AT(field) offsetof(struct wait_args, field)
@@ -66,6 +70,16 @@ static const struct opt wait_opts[] = {
 	{"max-lag", OPT_INT, AT(max_lag), .arg = "records", .min = 0, .max = INT64_MAX,
 	 .needs = "group", .summary = "Wait until the group's lag is at most this",
 	 .help = "As --caught-up, but until the total lag behind the current end is at most this."},
+	{"records", OPT_INT, AT(records.wanted_count), .arg = "count", .min = 1, .max = INT64_MAX,
+	 .needs = "topic", .summary = "Wait until the topic has this many records",
+	 .help = "Wait until the topics have this many committed records, old or new, that match "
+		 "the selection."},
+	{"since", OPT_STRING, AT(records.since), .arg = "time",
+	 .help = "Select records whose timestamp is this time or later, such as 5m or now."},
+	OPTS_SELECTION,
+	{"skip-message-on-error", OPT_FLAG, AT(records.skips_errors),
+	 .help = "Skip records for which a filter fails instead of exiting."},
+	OPTS_DECODING,
 	{"timeout", OPT_STRING, AT(timeout), .arg = "duration", .value = "60s",
 	 .summary = "Give up after this time (default: 60s)",
 	 .help = "Give up after this time, such as 30s or 5m, or never with 'none'; a bare number "
@@ -86,7 +100,9 @@ static const struct example wait_examples[] = {
 
 static const struct opt_group wait_opt_groups[] = {
 	{"Conditions",
-	 "ready brokers topic in-sync safe-to-stop group stable members caught-up max-lag"},
+	 "ready brokers topic in-sync safe-to-stop group stable members caught-up max-lag records"},
+	{"Record selection", WAIT_RECORDS_OPT_NAMES},
+	{"Deserialization and schemas", DECODING_OPT_NAMES},
 	{"Time", "timeout once interval"},
 	{0},
 };
@@ -99,7 +115,7 @@ const struct command cmd_wait = {
 	.examples = wait_examples,
 	.opt_groups = wait_opt_groups,
 	.most_used = "ready brokers topic in-sync safe-to-stop group stable caught-up max-lag "
-		     "timeout once json",
+		     "records timeout once json",
 	.opts = wait_opts,
 	.args_size = sizeof(struct wait_args),
 	.run = wait_run,
@@ -125,6 +141,8 @@ struct waiting {
 	struct client *client;
 	struct conditions conditions;
 	struct err *outcomes; /* of each condition, to be reported */
+	size_t outcome_count; /* one more than the conditions with --records, which is the last */
+	struct wait_records records;
 	struct progress progress;
 	int64_t check_count;
 };
@@ -173,6 +191,11 @@ static int wait_parse(struct waiting *w, struct err *err)
 	if (rc == 0 && args->groups.count > 0 &&
 	    opt_given_count(w->run, "stable members caught-up max-lag") == 0)
 		rc = err_set(err, E_USAGE, "--group needs --stable or --caught-up");
+	w->records = args->records;
+	w->records.is_once = args->once;
+	if (rc == 0)
+		rc = wait_records_init(&w->records, w->run, &args->cluster, &args->registry,
+				       &args->selection, err);
 	return rc;
 }
 
@@ -207,7 +230,8 @@ static void wait_add_conditions(struct waiting *w)
 			conditions_add(all, CONDITION_CAUGHT_UP, group,
 				       has_max_lag ? args->max_lag : -1);
 	}
-	w->outcomes = arena_array(&w->run->arena, all->count, sizeof(*w->outcomes));
+	w->outcome_count = all->count + (w->records.wanted_count > 0);
+	w->outcomes = arena_array(&w->run->arena, w->outcome_count, sizeof(*w->outcomes));
 }
 
 /* Notices a new broker, and gives up on a silent one, sooner than other commands. */
@@ -238,7 +262,7 @@ static int wait_connect(struct connection *out, const struct cluster_args *args,
 /* NULL if all conditions are met. */
 static const struct err *wait_first_unmet(const struct waiting *w)
 {
-	for (size_t i = 0; i < w->conditions.count; i++)
+	for (size_t i = 0; i < w->outcome_count; i++)
 		if (w->outcomes[i].code)
 			return &w->outcomes[i];
 	return NULL;
@@ -305,6 +329,27 @@ static int wait_loop(struct waiting *w, struct err *err)
 	}
 }
 
+/* After wait_loop(), which has waited for the topics. */
+static int wait_for_records(struct waiting *w, struct err *err)
+{
+	struct err *outcome = &w->outcomes[w->conditions.count];
+	const struct err *unmet = wait_first_unmet(w);
+
+	if (unmet) {
+		*outcome = *unmet;
+		return 0;
+	}
+	progress_hide(&w->progress);
+
+	int rc = wait_records_read(&w->records, w->client, &w->args->topics,
+				   w->begun_ms + w->timeout_ms, outcome, err);
+
+	/* The other conditions must still hold, such as a lag that these records have raised. */
+	if (rc == 0 && !outcome->code && w->conditions.count > 1 && !w->args->once)
+		rc = wait_loop(w, err);
+	return rc;
+}
+
 /* ---- The report --------------------------------------------------------------------------- */
 
 static const char *wait_reason(const struct err *outcome)
@@ -318,16 +363,31 @@ static const char *wait_reason(const struct err *outcome)
 	return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : text;
 }
 
+/* The condition of an outcome. That of --records has neither a group nor a backlog. */
+static const struct condition *wait_condition(const struct waiting *w, size_t index)
+{
+	static const struct condition records;
+
+	return index < w->conditions.count ? &w->conditions.items[index] : &records;
+}
+
+static const char *wait_condition_name(const struct waiting *w, size_t index)
+{
+	if (index == w->conditions.count)
+		return "records";
+	return condition_names[w->conditions.items[index].kind];
+}
+
 static void wait_print_json(const struct waiting *w)
 {
 	int64_t elapsed_ms = clock_mono_ms() - w->begun_ms;
 
-	for (size_t i = 0; i < w->conditions.count; i++) {
-		const struct condition *c = &w->conditions.items[i];
+	for (size_t i = 0; i < w->outcome_count; i++) {
+		const struct condition *c = wait_condition(w, i);
 		struct json_out j = {0};
 
 		json_out_open(&j, NULL, '{');
-		json_out_text(&j, "condition", condition_names[c->kind]);
+		json_out_text(&j, "condition", wait_condition_name(w, i));
 		json_out_str(&j, "group", c->group);
 		json_out_bool(&j, "met", !w->outcomes[i].code);
 		json_out_text(&j, "reason", wait_reason(&w->outcomes[i]));
@@ -344,10 +404,10 @@ static void wait_print_table(const struct waiting *w)
 	struct grid grid;
 
 	grid_init(&grid, &w->run->arena, titles, ARRAY_LEN(titles));
-	for (size_t i = 0; i < w->conditions.count; i++) {
-		const struct condition *c = &w->conditions.items[i];
+	for (size_t i = 0; i < w->outcome_count; i++) {
+		const struct condition *c = wait_condition(w, i);
 
-		grid_add(&grid, condition_names[c->kind], c->group.data,
+		grid_add(&grid, wait_condition_name(w, i), c->group.data,
 			 w->outcomes[i].code ? "no" : "yes", wait_reason(&w->outcomes[i]));
 	}
 	grid_print(&grid);
@@ -384,7 +444,7 @@ static int wait_report(const struct waiting *w)
 	if (!w->args->once)
 		prefix = arena_printf(&w->run->arena,
 				      "timed out after %g s: ", (double)w->timeout_ms / 1000);
-	for (size_t i = 0; i < w->conditions.count; i++) {
+	for (size_t i = 0; i < w->outcome_count; i++) {
 		const char *reason = wait_reason(&w->outcomes[i]);
 
 		if (!reason || strcmp(reason, last) == 0)
@@ -405,15 +465,18 @@ static int wait_run(struct run *run, void *data)
 	struct err err = {0};
 	int code, rc;
 
-	if (wait_parse(&w, &err) < 0)
-		return help_usage(run, &err);
-	if (wait_connect(&connection, &w.args->cluster, &err) < 0)
-		return help_failure(run, &err);
+	rc = wait_parse(&w, &err);
+	if (rc < 0 || wait_connect(&connection, &w.args->cluster, &err) < 0) {
+		wait_records_fini(&w.records);
+		return rc == E_USAGE ? help_usage(run, &err) : help_failure(run, &err);
+	}
 	w.client = connection.client;
 	signals_start(&signals, w.client);
 	wait_add_conditions(&w);
 	progress_start(&w.progress, "waiting", "checks", 0);
 	rc = wait_loop(&w, &err);
+	if (rc == 0 && w.records.wanted_count > 0)
+		rc = wait_for_records(&w, &err);
 	progress_end(&w.progress);
 	if (signals.caught)
 		code = signals_exit_code(&signals, EXIT_FAILED);
@@ -422,5 +485,6 @@ static int wait_run(struct run *run, void *data)
 	conditions_fini(&w.conditions);
 	signals_stop(&signals);
 	connect_close(&connection);
+	wait_records_fini(&w.records);
 	return code;
 }

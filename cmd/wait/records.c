@@ -1,0 +1,303 @@
+#include "cmd/wait/records.h"
+#include "cmd/cli/process/signals.h"
+#include "cmd/cli/records/zoneless.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client/consumer/consumer.h"
+#include "range/bounds.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+/* Between two looks for new partitions. */
+#define REFRESH_MS 1000
+/* Fetched batches that wait to be searched. */
+#define SEARCH_BUFFER_BYTES ((size_t)16 << 20)
+
+struct searched_topic {
+	struct str name;
+	struct uuid id;
+	int32_t partition_count; /* that are assigned */
+	int64_t matched_count;
+};
+
+struct search {
+	struct wait_records *options;
+	struct client *client;
+	struct consumer *consumer;
+	struct compressor *compressor;
+	struct timer deadline;
+	struct searched_topic *topics;
+	size_t topic_count;
+	struct bounds *parts; /* that are assigned */
+	size_t part_count, part_cap;
+	size_t ended_count; /* the first of `parts` that were read to their initial end */
+	int64_t read_count, matched_count;
+};
+
+/* Also for jq and the registry's client, whose callback has no context. */
+static int64_t search_deadline_ms = INT64_MAX;
+
+static bool search_is_interrupted(void)
+{
+	return signals_came() || clock_mono_ms() >= search_deadline_ms;
+}
+
+int wait_records_init(struct wait_records *r, struct run *run, const struct cluster_args *cluster,
+		      const struct registry_args *registry, const struct selection_args *selection,
+		      struct err *err)
+{
+	static const struct formatter_args no_format;
+	const struct decoding_options options = {.cluster = cluster,
+						 .registry = registry,
+						 .selection = selection,
+						 .formatter = &no_format,
+						 .is_interrupted = search_is_interrupted};
+
+	r->run = run;
+	if (r->wanted_count == 0) {
+		if (opt_given_count(run, WAIT_RECORDS_OPT_NAMES " " DECODING_OPT_NAMES) > 0)
+			return err_set(err, E_USAGE,
+				       "selecting or decoding records needs --records");
+		return 0;
+	}
+	if (r->since && place_parse_since(r->since, clock_wall_ms(), &r->from, err) < 0)
+		return err_add(err, E_USAGE, "--since");
+	zoneless_note(run, r->since);
+
+	int rc = time_window_init(&r->times, r->from, (struct place){0}, r->since != NULL, err);
+
+	if (rc == 0)
+		rc = decoding_init(&r->decoding, &options, err);
+	if (rc == 0)
+		serde_set_outage_policy(r->decoding.formatter.serde, OUTAGE_FAILS_FILTERS);
+	return rc;
+}
+
+void wait_records_fini(struct wait_records *r)
+{
+	decoding_fini(&r->decoding);
+}
+
+/* ---- Partitions --------------------------------------------------------------------------- */
+
+static struct searched_topic *search_topic(const struct search *s, struct str name)
+{
+	for (size_t i = 0; i < s->topic_count; i++)
+		if (str_eq(s->topics[i].name, name))
+			return &s->topics[i];
+	return NULL;
+}
+
+/* Assigns the partitions from index `first` on. Looking up --since only saves reading, so a
+ * partition for which that fails starts at its beginning. */
+static int search_assign(struct search *s, size_t first, struct err *err)
+{
+	struct bounds *added = s->parts + first;
+	size_t count = s->part_count - first;
+	struct admin_batch batch;
+
+	admin_batch_init(&batch, s->client, true);
+
+	struct position *at = arena_array(&batch.arena, s->part_count, sizeof(*at));
+	int rc = bounds_list_logs(&batch, true, added, count, err);
+
+	if (rc == 0)
+		rc = bounds_resolve(&batch, true, s->options->from, (struct place){0}, added, count,
+				    err);
+	for (size_t i = 0; i < s->part_count; i++) {
+		struct bounds *b = &s->parts[i];
+
+		if (i >= first && (rc < 0 || b->error)) {
+			b->start_offset = OFFSET_BEGINNING;
+			b->log_end_offset = BOUNDS_NO_END;
+		}
+		at[i] = (struct position){.topic = b->topic,
+					  .partition = b->partition,
+					  .offset = i < first ? OFFSET_NONE : b->start_offset,
+					  .leader_epoch = -1};
+	}
+	if (rc != E_INTERRUPTED)
+		rc = consumer_assign(s->consumer, at, s->part_count, err);
+	admin_batch_fini(&batch);
+	return rc;
+}
+
+/* Adds new partitions, and forgets the matches in a topic that was created again. */
+static int search_follow_metadata(struct search *s, struct err *err)
+{
+	size_t first = s->part_count;
+
+	for (struct searched_topic *t = s->topics; t < s->topics + s->topic_count; t++) {
+		const struct client_topic *now = client_topic(s->client, t->name);
+
+		if (!now || !now->is_known)
+			continue;
+		if (!uuid_eq(t->id, now->id)) {
+			s->matched_count -= t->matched_count;
+			t->matched_count = 0;
+			t->id = now->id;
+		}
+		while (t->partition_count < now->partition_count) {
+			s->parts = grow_array(s->parts, s->part_count, &s->part_cap,
+					      sizeof(*s->parts));
+			s->parts[s->part_count++] = (struct bounds){
+				.topic = t->name, .partition = t->partition_count++};
+		}
+	}
+	return s->part_count > first ? search_assign(s, first, err) : 0;
+}
+
+static bool search_has_read_all(struct search *s)
+{
+	for (; s->ended_count < s->part_count; s->ended_count++) {
+		const struct bounds *b = &s->parts[s->ended_count];
+
+		if (consumer_position(s->consumer, b->topic, b->partition) < b->log_end_offset)
+			return false;
+	}
+	return s->part_count > 0;
+}
+
+/* ---- Records ------------------------------------------------------------------------------ */
+
+static bool search_is_met(const struct search *s)
+{
+	return s->matched_count >= s->options->wanted_count;
+}
+
+/* 1 if the record matches, 0, or an error. */
+static int search_record(struct search *s, const struct record_view *v, struct err *err)
+{
+	const struct record_view *results;
+
+	if (search_is_interrupted())
+		return E_INTERRUPTED;
+	if (!time_window_contains(&s->options->times, v->record->timestamp))
+		return 0;
+	s->read_count++;
+
+	int rc = selector_run(s->options->decoding.selector, v, &results, err);
+
+	if (rc >= 0)
+		return rc > 0;
+	if (s->options->skips_errors && !serde_is_outage(rc) && rc != E_INTERRUPTED &&
+	    rc != E_CLOSED)
+		return 0;
+	return err_add(err, rc, "%.*s-%d@%" PRId64, STR(v->topic), v->partition, v->record->offset);
+}
+
+static int search_batch(struct search *s, const struct consumer_batch *b, struct err *err)
+{
+	struct searched_topic *topic = search_topic(s, b->topic);
+	struct record record;
+	const struct record_view view = {
+		.topic = b->topic, .partition = b->partition, .record = &record};
+	struct record_iter it;
+	int rc = record_iter_init(&it, &b->whole, s->compressor, 0);
+
+	assert(topic);
+	while (rc >= 0 && !search_is_met(s)) {
+		rc = record_next(&it, &record);
+		if (rc <= 0)
+			break;
+		rc = record.offset < b->position ? 0 : search_record(s, &view, err);
+		if (rc < 0)
+			return rc;
+		topic->matched_count += rc;
+		s->matched_count += rc;
+	}
+	if (rc >= 0)
+		return 0;
+	return err_set(err, E_CORRUPT, "%.*s-%d: the batch at offset %" PRId64 " cannot be decoded",
+		       STR(b->topic), b->partition, b->whole.base_offset);
+}
+
+static int search_loop(struct search *s, struct err *err)
+{
+	int64_t refresh_ms = clock_mono_ms() + REFRESH_MS;
+	int rc = client_refresh_wait(s->client, err);
+
+	if (rc != E_INTERRUPTED)
+		rc = search_follow_metadata(s, err);
+	while (rc == 0 && !search_is_met(s) && !(s->options->is_once && search_has_read_all(s))) {
+		struct consumer_batch batch;
+
+		if (search_is_interrupted())
+			return E_INTERRUPTED;
+		if (clock_mono_ms() >= refresh_ms) {
+			client_refresh(s->client);
+			refresh_ms = clock_mono_ms() + REFRESH_MS;
+		}
+
+		int polled = consumer_poll(s->consumer, REFRESH_MS, &batch, err);
+
+		if (polled < 0 && polled != E_UNREACHABLE)
+			return polled;
+		rc = search_follow_metadata(s, err);
+		if (rc == 0 && polled > 0 && batch.whole.data)
+			rc = search_batch(s, &batch, err);
+	}
+	return rc;
+}
+
+static void search_time_out(struct timer *timer)
+{
+	search_deadline_ms = 0; /* the loop's clock may be slightly ahead */
+	client_interrupt(CONTAINER_OF(timer, struct search, deadline)->client);
+}
+
+static void search_explain(struct search *s, struct err *unmet)
+{
+	const struct wait_records *r = s->options;
+	struct arena *arena = &r->run->arena;
+	const char *among = "", *cause = "";
+	struct err why = {0};
+
+	if (r->decoding.selector)
+		among = arena_printf(arena, " among %" PRId64 " read", s->read_count);
+	if (consumer_check_reachable(s->consumer, &why) < 0)
+		cause = arena_printf(arena, "; %s", err_message(&why));
+	else if (!search_has_read_all(s))
+		cause = "; the end was not reached";
+	err_set(unmet, E_AGAIN, "found %" PRId64 " of %" PRId64 " committed record%s%s%s",
+		s->matched_count, r->wanted_count, r->wanted_count == 1 ? "" : "s", among, cause);
+}
+
+int wait_records_read(struct wait_records *r, struct client *client, const struct opt_list *topics,
+		      int64_t deadline_ms, struct err *unmet, struct err *err)
+{
+	const struct consumer_options options = {.whole_batches = true,
+						 .buffer_bytes = SEARCH_BUFFER_BYTES};
+	struct search s = {.options = r,
+			   .client = client,
+			   .deadline.fire = search_time_out,
+			   .topics = arena_array(&r->run->arena, topics->count, sizeof(*s.topics))};
+	int rc = consumer_new(&s.consumer, client, &options, err);
+
+	if (rc < 0)
+		return rc;
+	for (unsigned i = 0; i < topics->count; i++) {
+		struct str name = str_of(topics->items[i]);
+
+		if (search_topic(&s, name))
+			continue;
+		s.topics[s.topic_count++].name = name;
+		client_want_topic(client, name, false);
+	}
+	s.compressor = compressor_new();
+	search_deadline_ms = deadline_ms;
+	client_timer_start(client, &s.deadline, MAX(deadline_ms - clock_mono_ms(), (int64_t)0));
+	rc = search_loop(&s, err);
+	if (!search_is_met(&s))
+		search_explain(&s, unmet);
+	/* It only closes the fetch sessions. */
+	if (!search_is_interrupted())
+		(void)!consumer_close(s.consumer, NULL);
+	client_timer_stop(client, &s.deadline);
+	consumer_free(s.consumer);
+	compressor_free(s.compressor);
+	free(s.parts);
+	return rc == E_INTERRUPTED && !signals_came() ? 0 : rc;
+}

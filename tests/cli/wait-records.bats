@@ -1,0 +1,77 @@
+#!/usr/bin/env bats
+# If these fail: a test that asserts on a topic's records passes wrongly, fails wrongly or hangs.
+# bats file_tags=slow
+
+load common
+
+setup_file()
+{
+	suite_start
+}
+
+teardown_file()
+{
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+}
+
+kavka() { timeout 100 "$KAVKA_BIN" "$@" -b "$BROKER"; }
+
+create() { kavka topics create "$T" --partitions 1 --config retention.ms=-1 --wait --quiet; }
+
+records() { kavka wait --topic "$T" --records "$@"; }
+
+@test "wait --records: counts matching records, and commits nothing" {
+	create
+	seq 10 | kavka producer "$T"
+	run -0 records 3 --jq '. > 7' --command-property "group.id=$T"
+	out ""
+	run -5 kavka groups describe "$T"
+	run -1 --separate-stderr records 4 --jq '. > 7' --once --json --topic "$T"
+	err "kavka wait: found 3 of 4 committed records among 10 read"
+	out_has '{"condition":"records","group":null,"met":false'
+	run -6 records 11 --timeout 2s
+}
+
+@test "wait --records: waits for the topic, new records and new partitions" {
+	records 2 --in-sync 3>&- &
+	create
+	kavka producer "$T" <<<1
+	run -6 records 2 --timeout 2s
+	kavka topics alter "$T" --partitions 2 --wait
+	kavka producer "$T" -p 1 <<<2
+	wait $!
+}
+
+@test "wait --records: --since compares each timestamp" {
+	create
+	jq -c '{value: "v", timestamp: .}' <<<"10 30 11 20" | kavka producer "$T" --input json
+	records 2 --since 20
+	run -1 records 3 --since 20 --once
+}
+
+@test "wait --records: the timeout holds while records keep the filter busy" {
+	create
+	seq 100000 | kavka producer "$T"
+	run -6 records 1 --jq 'last(range(1e6)) < 0' --timeout 2s
+}
+
+@test "wait --records: a record that cannot be decoded is an error, or skipped" {
+	create
+	kavka producer "$T" <<<short
+	kavka producer "$T" --value-format long <<<7
+	run -1 records 1 --value-format long --jq '. == 7'
+	out_has "$T-0@0"
+	records 1 --value-format long --jq '. == 7' --skip-message-on-error
+}
+
+@test "wait --records: needs a topic, and a filter needs it" {
+	run -2 kavka wait --records 1
+	run -2 kavka wait --topic "$T" --grep x
+	run -5 records 1 --once
+}
