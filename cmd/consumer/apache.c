@@ -26,6 +26,7 @@ static const struct consumer_policy kavka_policy = {
 	.recovers_positions = true,
 	.timeout_requires_catch_up = true,
 	.shows_progress = true,
+	.explains_output = true,
 	.ends_lines = true,
 };
 

@@ -37,6 +37,7 @@ static const struct opt consumer_opts[] = {
 	 .complete = COMPLETE_WORDS, .words = "end",
 	 .help = "Stop before this position, given as for --offset; end is the current end "
 		 "offset."},
+	OPTS_EXACT_TIMES(OPT_OWN),
 	{"exit", OPT_FLAG, AT(exit_at_end), .brief = 'e', .flags = OPT_OWN,
 	 .summary = "Stop at the current end offsets",
 	 .help = "Stop at the current end offsets, even before --until."},
@@ -73,6 +74,16 @@ static const struct opt consumer_opts[] = {
 	 .help = "Join this consumer group and commit its offsets."},
 	{"no-commit", OPT_FLAG, AT(skips_commits), .flags = OPT_OWN,
 	 .help = "Read from the group's offsets without joining the group or committing."},
+	{"exec", OPT_STRING, AT(exec), .arg = "command", .flags = OPT_OWN,
+	 .summary = "Run a command for each record",
+	 .help = "Run this shell command for each record, with the value on its standard input, "
+		 "and commit the record only if it exits with 0."},
+	{"retries", OPT_INT, AT(retries), .arg = "count", .min = 0, .max = INT32_MAX,
+	 .flags = OPT_OWN, .needs = "exec",
+	 .help = "Retry a failed command this many times, with exponential backoff."},
+	{"dead-letter", OPT_STRING, AT(dead_letter), .arg = "topic", .flags = OPT_OWN,
+	 .needs = "exec", .complete = COMPLETE_TOPIC,
+	 .help = "Write a record that cannot be processed to this topic, and continue."},
 	{"verbose", OPT_FLAG, AT(is_verbose), .brief = 'v', .flags = OPT_OWN,
 	 .help = "First print the start, end, isolation level and group, and whether offsets are "
 		 "committed."},
@@ -117,9 +128,10 @@ static const struct example consumer_examples[] = {
 static const struct opt_group consumer_opt_groups[] = {
 	{"Record selection",
 	 "topic from-beginning since offset partition tail follow max-messages until exit "
-	 SELECTION_OPT_NAMES
+	 "exact-times " SELECTION_OPT_NAMES
 	 " group no-commit assign include timeout-ms isolation-level skip-message-on-error"
 	 " verbose"},
+	{"A command for each record", "exec retries dead-letter"},
 	{"Keys and order", "latest sort partitioner max-memory"},
 	{"Record formatting", "json format pretty output null truncate"},
 	{"CSV output", CSV_OUTPUT_OPT_NAMES},
@@ -204,7 +216,9 @@ static int consumer_init_decoding(struct consuming *k, struct err *err)
 	f->ends_lines = args->policy->ends_lines;
 	f->decodes_null = args->policy->decodes_null && !args->confluent_format;
 	f->print_topic = args->topic_count != 1;
-	if (args->is_share ? !args->is_released : k->plan.commits)
+	if (args->exec)
+		serde_set_outage_policy(f->serde, OUTAGE_FAILS_ALL);
+	else if (args->is_share ? !args->is_released : k->plan.commits)
 		serde_set_outage_policy(f->serde, OUTAGE_FAILS_FILTERS);
 	legible_init(k->run, &k->decoding, &options);
 	return 0;

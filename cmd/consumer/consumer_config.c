@@ -5,6 +5,7 @@
 #include "cmd/cli/records/notice.h"
 #include "cmd/consumer/apache.h"
 #include "cmd/consumer/consumer_int.h"
+#include "cmd/consumer/exec.h"
 
 #include "base/clock.h"
 #include "base/rng.h"
@@ -256,6 +257,8 @@ int consumer_check(struct run *run, struct consumer_args *args, struct err *err)
 		rc = check_places(run, args, err);
 	if (rc == 0)
 		rc = check_forms(run, args, err);
+	if (rc == 0 && args->exec)
+		rc = exec_check(run, args, err);
 	if (rc == 0)
 		check_old(run, args);
 	connect_take_properties(&args->cluster, args->properties.items, args->properties.count,
@@ -344,6 +347,8 @@ static int config_consumer(struct run *run, struct consumer_args *args, struct c
 		rc = config_generate_group(run, args, config, err);
 	if (rc == 0 && !plan->commits)
 		rc = client_config_set(config, "enable.auto.commit", "false", err);
+	if (rc == 0 && args->exec)
+		rc = exec_configure(config, plan, err);
 	if (rc == 0 && plan->reset)
 		rc = client_config_set(config, "auto.offset.reset", plan->reset, err);
 	if (rc == 0)

@@ -7,6 +7,7 @@
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/process/signals.h"
+#include "cmd/cli/records/caveats.h"
 #include "cmd/cli/records/decoding.h"
 #include "cmd/cli/records/skipped.h"
 #include "cmd/cli/terminal/progress.h"
@@ -30,7 +31,9 @@ struct consumer_args {
 	const char *share_topic, *include, *partition;
 	struct opt_list topic_names, offsets;
 	bool from_beginning, exit_at_end, follows, is_latest, skips_generated_group;
-	bool skips_commits, is_verbose;
+	bool skips_commits, is_verbose, exact_times;
+	const char *exec, *dead_letter;
+	int64_t retries;
 	const char *since, *until, *sort, *max_memory, *partitioner_name;
 	int64_t tail, max_messages, timeout_ms, truncate_bytes;
 	const char *group, *isolation_level;
@@ -135,6 +138,13 @@ struct client_config *consumer_config(struct run *run, struct consumer_args *arg
 
 /* ---- One run ------------------------------------------------------------------------------ */
 
+/* What became of a record that has not ended the run. */
+enum record_outcome {
+	RECORD_DONE,     /* printed, processed, or not selected */
+	RECORD_BAD,      /* it cannot be printed or processed */
+	RECORD_RETURNED, /* it will be delivered again, here or to another member */
+};
+
 struct consuming {
 	struct run *run;
 	struct consumer_args *args;
@@ -145,8 +155,10 @@ struct consuming {
 	struct decoding decoding;
 	struct range range;
 	struct collector *collector; /* NULL: records are printed as they come */
+	struct exec *exec;           /* NULL: records are printed */
 	struct progress progress;
 	int64_t read_count; /* records within the range, selected or not */
+	int64_t aborted_count; /* printed records that are known to be aborted */
 	bool is_output_piped;
 	bool is_partial; /* Ctrl-C ended --tail or a query early */
 	struct printed printed;

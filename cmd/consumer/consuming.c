@@ -2,6 +2,8 @@
  * ended. */
 #include "cmd/cli/process/streams.h"
 #include "cmd/consumer/consumer_int.h"
+#include "cmd/consumer/exec.h"
+#include "cmd/consumer/explain.h"
 #include "cmd/consumer/held.h"
 #include "cmd/consumer/report.h"
 #include "cmd/consumer/scan.h"
@@ -108,8 +110,18 @@ static void consuming_settle(void *ctx)
 
 /* ---- Records ------------------------------------------------------------------------------ */
 
-/* A record that cannot be printed, for the reason in `err`, ends the run, unless it may be skipped:
- * then 1. */
+/* As exec_process(). */
+static int consuming_exec(struct consuming *k, const struct record_view *v,
+			  const struct err *undecodable, struct err *err)
+{
+	int rc = exec_process(k->exec, v, undecodable, err);
+
+	k->count += rc == RECORD_DONE;
+	return rc;
+}
+
+/* A record that cannot be printed, for the reason in `err`, ends the run, unless it may be skipped
+ * or become a dead letter. */
 static int consuming_bad(struct consuming *k, const struct record_view *v, struct err *err)
 {
 	const struct err why = *err;
@@ -117,6 +129,8 @@ static int consuming_bad(struct consuming *k, const struct record_view *v, struc
 	bool is_record =
 		!serde_is_outage(why.code) && why.code != E_INTERRUPTED && why.code != E_CLOSED;
 
+	if (k->args->dead_letter && is_record)
+		return consuming_exec(k, v, &why, err);
 	if (!k->args->skip_on_error || !is_record) {
 		k->has_record_failed = true;
 		return consumer_locate_error(k, v, err);
@@ -124,7 +138,7 @@ static int consuming_bad(struct consuming *k, const struct record_view *v, struc
 	*err = (struct err){0};
 	progress_hide(&k->progress);
 	consumer_report_skipped(k, v, &why);
-	return 1;
+	return RECORD_BAD;
 }
 
 /* As consuming_bad(), for an error of the selector. */
@@ -139,8 +153,8 @@ static int consuming_unselectable(struct consuming *k, const struct record_view 
 	return consuming_bad(k, v, err);
 }
 
-/* Prints the record if it is selected; its results count as one record. 0; 1: it could not be
- * printed, and is passed over; or an error. */
+/* Prints the record if it is selected; its results count as one record. Returns an
+ * enum record_outcome, or an error. */
 static int consuming_print(struct consuming *k, const struct record_view *v, struct err *err)
 {
 	const struct record_view *results = v;
@@ -149,7 +163,13 @@ static int consuming_print(struct consuming *k, const struct record_view *v, str
 
 	if (count <= 0)
 		return count < 0 ? consuming_unselectable(k, v, count, err) : 0;
+	if (k->exec) {
+		if (exec_prepare(k->exec, results, count, err) < 0)
+			return consuming_bad(k, v, err);
+		return consuming_exec(k, v, NULL, err);
+	}
 	k->count++;
+	k->aborted_count += v->is_aborted;
 	scan_progress_yield(k);
 	for (int i = 0; i < count; i++)
 		if (formatter_print(&k->decoding.formatter, &results[i], err) < 0)
@@ -217,13 +237,29 @@ static void consuming_measure_batch(struct consuming *k, const struct consumer_b
 	}
 }
 
+/* The record at `index` has ended its partition's range. Looks for disorder after it. */
+static void consuming_look_beyond(struct consuming *k, const struct consumer_batch *b, size_t index)
+{
+	struct time_window *times = &k->plan.times;
+
+	/* A group's next run continues with these records. */
+	if (!time_window_ends_early(times) || b->records[index].timestamp < times->end_ms ||
+	    (k->plan.commits && k->plan.from.kind == PLACE_NONE))
+		return;
+	for (size_t i = index; i < b->count; i++)
+		time_window_see_beyond(times, b->records[i].timestamp);
+	consumer_peek_timestamps(k->consumer, b->topic, b->partition, time_window_see_beyond,
+				 times);
+}
+
 /* Prints records until the batch, the range or --max-messages ends. What was not printed is given
  * back, so that the group's offset is behind the last record printed. */
 static int consuming_batch(struct consuming *k, const struct consumer_batch *b, struct err *err)
 {
 	struct record_view view = {.topic = b->topic,
 				   .partition = b->partition,
-				   .is_log_append_time = b->is_log_append_time};
+				   .is_log_append_time = b->is_log_append_time,
+				   .is_aborted = b->is_aborted};
 	struct range_part *part = range_part(&k->range, b->topic, b->partition);
 	int64_t yield_ms = consuming_yield_ms(k);
 	uint64_t count;
@@ -232,7 +268,7 @@ static int consuming_batch(struct consuming *k, const struct consumer_batch *b, 
 
 	if (!k->decoding.selector && !k->collector)
 		consuming_measure_batch(k, b);
-	if (k->decoding.selector && b->count > 0)
+	if (k->plan.commits && b->count > 0)
 		skipped_set_start(&k->filtered, b->topic, b->partition, b->records[0].offset);
 	printed_begin(&k->printed, b->topic, b->partition);
 	for (i = 0; rc == 0 && i < b->count && consuming_wants_more(k); i++) {
@@ -240,25 +276,30 @@ static int consuming_batch(struct consuming *k, const struct consumer_batch *b, 
 			break;
 		view.record = &b->records[i];
 		view.delivery_count = b->deliveries ? b->deliveries[i].count : 0;
-		if (part && range_ends_at(&k->range, part, view.record))
+		if (part && range_ends_at(&k->range, part, view.record)) {
+			consuming_look_beyond(k, b, i);
 			break;
+		}
 		count = k->count;
 		k->read_count++;
+		if (!time_window_takes(&k->plan.times, view.record->timestamp))
+			continue;
 		rc = k->collector ? consuming_collect(k, part, &view, err)
 				  : consuming_print(k, &view, err);
+		if (rc == RECORD_RETURNED)
+			return 0;
 		/* A record that ends the run was not printed: the next one begins with it. */
 		if (rc < 0)
 			break;
 		printed_add(&k->printed, view.record->offset, k->count > count);
 		k->filtered.count += k->count == count;
 		if (b->deliveries)
-			consuming_acknowledge(k, &b->deliveries[i], rc > 0);
+			consuming_acknowledge(k, &b->deliveries[i], rc == RECORD_BAD);
 		rc = 0;
 	}
 	k->is_done = k->count >= k->count_max;
-	if (i < b->count && !b->deliveries &&
-	    consumer_seek(k->consumer, b->topic, b->partition, b->records[i].offset) < 0)
-		return rc; /* not ours any more: its new owner starts where we committed */
+	if (i < b->count && !b->deliveries)
+		consumer_rewind(k->consumer, b->topic, b->partition, b->records[i].offset);
 	return rc;
 }
 
@@ -412,6 +453,7 @@ static int consuming_poll(struct consuming *k, struct consumer_batch *batch, str
 		return rc;
 	if (k->is_done)
 		return 0;
+	consumer_allow_rebalance(k->consumer); /* which --exec may have delayed */
 	/* On a slow link, one response can take longer than --timeout-ms to arrive. */
 	if (consumer_is_receiving(k->consumer))
 		k->last_ms = clock_mono_ms();
@@ -515,7 +557,8 @@ static int consuming_print_partial(struct consuming *k, struct err *err)
  * error of printing. */
 static int consuming_conclude(struct consuming *k, int rc, struct err *err)
 {
-	bool is_partial = rc == E_INTERRUPTED && signals_number() == SIGINT && k->has_begun;
+	bool is_partial = rc == E_INTERRUPTED && signals_number() == SIGINT && k->has_begun &&
+			  !k->exec;
 	/* --timeout-ms may end the wait for an --until that lies ahead. */
 	bool has_ended = rc == 0 || (k->is_idle && !k->plan.is_snapshot);
 	struct err print_err = {0};
@@ -580,7 +623,6 @@ static void consuming_end_search(struct consuming *k, const struct err *why)
 
 static int consuming_end(struct consuming *k, int rc, const struct err *err)
 {
-	const char *warning = csv_format_warning(k->decoding.formatter.csv);
 	printed_fn *lost =
 		k->args->policy->counts_unwritten_records ? consuming_give_back : consuming_dropped;
 	struct err close_err = {0};
@@ -595,15 +637,20 @@ static int consuming_end(struct consuming *k, int rc, const struct err *err)
 		consumer_report_output_closed(k);
 		print_forget();
 	}
-	if (warning)
-		output_note(k->run, "%s", warning);
+	caveats_report_csv(k->run, k->decoding.formatter.csv);
+	caveats_report_times(k->run, &k->plan.times);
+	explain_aborted(k);
+	if (rc == 0 || k->is_idle)
+		explain_empty(k);
 	if (k->is_partial)
 		scan_report_partial(k);
 	code = consumer_report_result(k, rc, err);
 	k->is_ending = true;
 	close_rc = consumer_close(k->consumer, &close_err);
-	if (close_rc == 0)
+	if (close_rc == 0) {
 		unprinted_report_filtered(k);
+		explain_unread(k);
+	}
 	code = consumer_report_summary(k, rc, err, close_rc < 0 ? &close_err : NULL, code);
 	if (k->args->systest_events)
 		print_text("shutdown_complete\n");
@@ -627,6 +674,9 @@ int consuming_run(struct consuming *k)
 	struct err err = {0};
 	int rc, code;
 
+	options.marks_aborted = k->args->policy->explains_output && !k->plan.is_isolation_chosen;
+	if (k->args->exec)
+		exec_set_options(&options, &k->plan);
 	rc = consumer_new(&k->consumer, k->connection.client, &options, &err);
 	if (rc < 0)
 		return help_failure(k->run, &err);
@@ -639,9 +689,14 @@ int consuming_run(struct consuming *k)
 		output_note(k->run, "each record that is read, printed or not, loses one delivery "
 				    "attempt and stays acquired until this run ends");
 	signals_start(&k->signals, k->connection.client);
-	streams_require_stdout();
-	writer_start(&k->writer, k->connection.client, k->consumer);
-	rc = taking_begin(k, &err);
+	if (k->args->exec) {
+		rc = exec_open(k, &err);
+	} else {
+		streams_require_stdout();
+		writer_start(&k->writer, k->connection.client, k->consumer);
+	}
+	if (rc == 0)
+		rc = taking_begin(k, &err);
 	k->has_begun = rc == 0;
 	if (rc == 0) {
 		consumer_plan_warn(&k->plan, k->run, k->args);
@@ -671,6 +726,7 @@ int consuming_run(struct consuming *k)
 	signals_stop(&k->signals);
 	consumer_free(k->consumer);
 	taking_fini(k);
+	exec_close(k->exec);
 	printed_fini(&k->printed);
 	skipped_fini(&k->filtered);
 	return code;

@@ -68,8 +68,8 @@ static const char *plan_isolation(const struct run *run, const struct consumer_a
 {
 	if (opt_given(run, "isolation-level"))
 		return args->isolation_level;
-	/* An aborted write is not part of a key's state. */
-	if (args->is_latest && !client_config_is_set(config, CC_ISOLATION_LEVEL))
+	/* An aborted write is not part of a key's state, and must have no effects. */
+	if ((args->is_latest || args->exec) && !client_config_is_set(config, CC_ISOLATION_LEVEL))
 		return "read_committed";
 	return client_config_str(config, CC_ISOLATION_LEVEL);
 }
@@ -92,11 +92,28 @@ static bool plan_assigns(const struct consumer_plan *plan, const struct consumer
 static bool plan_commits(const struct consumer_plan *plan, const struct consumer_args *args,
 			 const struct client_config *config)
 {
+	/* Applications that commit after processing, as --exec does, disable auto commits. */
+	if (args->exec && (args->group || !plan->group))
+		return args->group && !args->skips_commits;
 	if (args->skips_commits || !client_config_bool(config, CC_ENABLE_AUTO_COMMIT))
 		return false;
 	/* The offsets of a generated group are never used, so it commits only on request. */
 	return plan->group ||
 	       (!plan->assigns && client_config_is_set(config, CC_ENABLE_AUTO_COMMIT));
+}
+
+static int plan_times(struct consumer_plan *plan, bool is_exact, struct err *err)
+{
+	struct place until = plan->until;
+
+	if (until.kind != PLACE_TIME && plan->stop_ms >= 0)
+		until = (struct place){.kind = PLACE_TIME, .value = plan->stop_ms};
+	if (is_exact && until.kind == PLACE_TIME && plan->group && plan->commits)
+		return err_set(err, E_USAGE,
+			       "--exact-times reads beyond the end time, so group '%s' would skip "
+			       "the later records; add --no-commit",
+			       plan->group);
+	return time_window_init(&plan->times, plan->from, until, is_exact, err);
 }
 
 int consumer_plan_init(struct consumer_plan *plan, struct run *run,
@@ -106,6 +123,8 @@ int consumer_plan_init(struct consumer_plan *plan, struct run *run,
 	*plan = (struct consumer_plan){
 		.stop_ms = args->stop_ms,
 		.isolation_level = arena_strdup(&run->arena, plan_isolation(run, args, config)),
+		.is_isolation_chosen = opt_given(run, "isolation-level") ||
+				       client_config_is_set(config, CC_ISOLATION_LEVEL),
 		.is_query = consumer_has_query_option(args) && !args->group && !args->is_tail,
 	};
 	/* These must see all partitions, and must not commit the records that they leave out. */
@@ -128,7 +147,7 @@ int consumer_plan_init(struct consumer_plan *plan, struct run *run,
 		return err_set(err, E_INVALID,
 			       "Can't simultaneously specify --from-beginning and "
 			       "'auto.offset.reset=latest', please remove one option");
-	return 0;
+	return plan_times(plan, args->exact_times, err);
 }
 
 bool consumer_plan_reads_committed(const struct consumer_plan *plan)

@@ -6,7 +6,7 @@
 #include "cmd/cli/command.h"
 
 #include "client/config/config.h"
-#include "range/place.h"
+#include "range/time_window.h"
 
 struct consumer_args;
 
@@ -17,6 +17,8 @@ struct consumer_plan {
 	bool is_snapshot;   /* ends with the records that exist at the start, at the latest */
 	const char *reset;  /* auto.offset.reset; NULL: unset, see client/consumer/consumer.h */
 	const char *isolation_level;
+	bool is_isolation_chosen; /* by the user */
+	struct time_window times;
 	const char *group; /* NULL: none, or a generated one */
 	bool assigns;      /* the partitions manually, and joins no group */
 	bool commits;

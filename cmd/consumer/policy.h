@@ -27,6 +27,7 @@ struct consumer_policy {
 	bool counts_unwritten_records;
 	/* Shows the progress line and the assigned partitions on a terminal. */
 	bool shows_progress;
+	bool explains_output;          /* see explain.h */
 	bool ends_lines, decodes_null; /* as in struct formatter */
 };
 

@@ -65,7 +65,7 @@ void scan_progress_start(struct consuming *k)
 {
 	struct stat st;
 
-	if (!k->args->policy->shows_progress || !range_has_end(&k->range))
+	if (!k->args->policy->shows_progress || !range_has_end(&k->range) || k->exec)
 		return;
 	k->is_output_piped =
 		fstat(STDOUT_FILENO, &st) == 0 && (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode));

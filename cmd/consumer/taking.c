@@ -367,6 +367,7 @@ int taking_begin(struct consuming *k, struct err *err)
 	range_init(&k->range, k->plan.from, k->plan.until, k->plan.stop_ms,
 		   consumer_plan_reads_committed(&k->plan));
 	k->range.stops_at_end = k->plan.is_snapshot;
+	k->range.ignores_timestamps = k->plan.times.is_exact;
 	k->range.is_tail = args->is_tail;
 	k->range.starting = unprinted_check_starts;
 	k->range.ctx = k;

@@ -5,8 +5,12 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define READER_POLL_MS 10
+#define READER_PATIENCE_MS 200
 
 static void writer_polled(uv_poll_t *handle, int status, int events);
 
@@ -33,22 +37,43 @@ void writer_push(struct writer *w)
 	writer_rewatch(w);
 }
 
-/* UV_DISCONNECT is also reported for a socket whose peer only stopped sending and still reads, as
- * systemd's journal does. If that reader goes away later, the next write fails. */
-static bool writer_is_closed(const struct writer *w)
+static bool stdout_closes_within(int timeout_ms)
 {
-	struct pollfd p = {.fd = w->fd};
+	struct pollfd p = {.fd = STDOUT_FILENO};
 
-	return poll(&p, 1, 0) > 0;
+	return poll(&p, 1, timeout_ms) > 0;
 }
 
+bool writer_reader_is_gone(void)
+{
+	return stdout_closes_within(0);
+}
+
+int writer_await_reader(void)
+{
+	int unread_bytes = 0;
+	struct stat st;
+
+	if (fstat(STDOUT_FILENO, &st) < 0 || !S_ISFIFO(st.st_mode))
+		return -1;
+	for (int waited_ms = 0; waited_ms < READER_PATIENCE_MS; waited_ms += READER_POLL_MS) {
+		bool is_gone = stdout_closes_within(READER_POLL_MS);
+
+		if (ioctl(STDOUT_FILENO, FIONREAD, &unread_bytes) < 0 || is_gone || !unread_bytes)
+			break;
+	}
+	return unread_bytes;
+}
+
+/* UV_DISCONNECT is also reported for a socket whose peer only stopped sending and still reads, as
+ * systemd's journal does. If that reader goes away later, the next write fails. */
 static void writer_polled(uv_poll_t *handle, int status, int events)
 {
 	struct writer *w = handle->data;
 
 	if (events & UV_DISCONNECT)
 		w->is_half_closed = true;
-	if (status < 0 || (events & UV_DISCONNECT && writer_is_closed(w))) {
+	if (status < 0 || (events & UV_DISCONNECT && writer_reader_is_gone())) {
 		w->is_gone = true;
 		consumer_wake(w->consumer);
 		writer_rewatch(w);

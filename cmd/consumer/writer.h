@@ -29,4 +29,10 @@ void writer_push(struct writer *w);
  * E_INTERRUPTED. */
 MUST_USE int writer_wait(struct writer *w, size_t held_max, struct err *err);
 
+/* Whether stdout is a pipe, socket or terminal that nobody reads any more. */
+bool writer_reader_is_gone(void);
+/* Gives the reader of a pipe a moment to take the rest, and to exit if it is going to. Returns the
+ * bytes left unread, which only Linux reports, or -1 if stdout is no pipe. */
+int writer_await_reader(void);
+
 #endif

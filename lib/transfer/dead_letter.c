@@ -45,6 +45,9 @@ static const struct dead_letter_format formats[] = {
 	 .partition = "__dlq.errors.partition",
 	 .offset = "__dlq.errors.offset",
 	 .prefixes = {"__dlq.errors."}},
+	{.topic = DEAD_LETTER_PREFIX "topic",
+	 .partition = DEAD_LETTER_PREFIX "partition",
+	 .prefixes = {DEAD_LETTER_PREFIX}},
 };
 
 /* -1 unless it is a decimal number of at most `digits_max` digits. */

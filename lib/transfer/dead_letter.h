@@ -8,6 +8,9 @@
 
 #include "wire/batch.h"
 
+/* Of the headers that `kavka consumer --dead-letter` adds. */
+#define DEAD_LETTER_PREFIX "kavka.errors."
+
 struct dead_letter {
 	struct str topic;  /* borrowed from the record, and not validated */
 	int32_t partition; /* -1: unknown */

@@ -1,0 +1,105 @@
+#include "cmd/consumer/exec_letters.h"
+#include "cmd/cli/connection/connect_servers.h"
+
+#include "transfer/dead_letter.h"
+
+#include <inttypes.h>
+
+static int exec_letters_configure(struct client_config *config, const struct consumer_args *args,
+				  struct err *err)
+{
+	int rc = 0;
+
+	for (unsigned i = 0; rc == 0 && i < args->properties.count; i++)
+		rc = client_config_set_pair(config, args->properties.items[i], err);
+	if (rc < 0)
+		return rc;
+	/* Using it would fence the application whose configuration this is. */
+	if (client_config_is_set(config, CC_TRANSACTIONAL_ID))
+		return err_set(err, E_INVALID,
+			       "--dead-letter cannot be used with transactional.id");
+	rc = client_config_set(config, "acks", "all", err);
+	return rc < 0 ? rc : connect_set_servers(&args->cluster, config, err);
+}
+
+static enum signals_reaction exec_letters_signalled(void *ctx, int number UNUSED)
+{
+	struct exec_letters *l = ctx;
+
+	client_interrupt(l->connection.client);
+	return SIGNALS_INTERRUPT;
+}
+
+int exec_letters_open(struct exec_letters *l, struct consuming *k, struct err *err)
+{
+	/* The first letter may fall into an outage, which max.block.ms then bounds. */
+	const struct client_options shared = {.loop = client_loop(k->connection.client),
+					      .unreachable_ms = -1,
+					      .name = "console-consumer"};
+	const struct producer_options options = {.takes_any_size = true};
+	struct connection *c = &l->connection;
+
+	l->topic = k->args->dead_letter;
+	l->group = k->plan.group;
+	c->config = connect_config(&k->args->cluster, CLIENT_PRODUCER, err);
+
+	int rc = c->config ? exec_letters_configure(c->config, k->args, err) : err->code;
+
+	if (rc == 0)
+		rc = client_new(&c->client, c->config, &shared, err);
+	if (rc < 0)
+		return rc;
+	k->signals.react = exec_letters_signalled;
+	k->signals.ctx = l;
+	return producer_new(&l->producer, c->client, &options, err);
+}
+
+void exec_letters_close(struct exec_letters *l)
+{
+	producer_free(l->producer);
+	connect_close(&l->connection);
+}
+
+static struct record_header text_header(const char *name, const char *text)
+{
+	struct str value = str_of(text);
+
+	return (struct record_header){str_of(name),
+				      {.data = (const uint8_t *)value.data, .len = value.len}};
+}
+
+int exec_letters_send(struct exec_letters *l, const struct record_view *v, const char *reason,
+		      struct arena *arena, struct err *err)
+{
+	const struct record *r = v->record;
+	const struct record_header added[] = {
+		text_header(DEAD_LETTER_PREFIX "topic", arena_printf(arena, "%.*s", STR(v->topic))),
+		text_header(DEAD_LETTER_PREFIX "partition",
+			    arena_printf(arena, "%d", v->partition)),
+		text_header(DEAD_LETTER_PREFIX "offset",
+			    arena_printf(arena, "%" PRId64, r->offset)),
+		text_header(DEAD_LETTER_PREFIX "timestamp",
+			    arena_printf(arena, "%" PRId64, r->timestamp)),
+		text_header(DEAD_LETTER_PREFIX "group", l->group),
+		text_header(DEAD_LETTER_PREFIX "message", reason),
+	};
+	struct record_header *headers =
+		arena_array(arena, r->header_count + ARRAY_LEN(added), sizeof(*headers));
+	/* With the record's own timestamp, retention might delete the letter at once. */
+	struct producer_record letter = {.topic = str_of(l->topic),
+					 .partition = -1,
+					 .timestamp = -1,
+					 .key = r->key,
+					 .value = r->value,
+					 .headers = headers};
+	const uint8_t *pos = NULL;
+
+	while (record_header_next(r, &pos, &headers[letter.header_count]))
+		letter.header_count++;
+	for (size_t i = 0; i < ARRAY_LEN(added); i++)
+		headers[letter.header_count++] = added[i];
+
+	int rc = producer_send_wait(l->producer, &letter, err);
+
+	return rc < 0 ? rc : producer_flush(l->producer, -1, err);
+}

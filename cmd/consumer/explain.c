@@ -1,0 +1,94 @@
+#include "cmd/consumer/explain.h"
+
+#include "output/print.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+#define UNREAD_REMEDY "--exec commits a record only once it is processed"
+
+/* Whether the group's offsets have made the run skip records. */
+static bool explain_has_resumed(const struct consuming *k)
+{
+	size_t count = consumer_assignment(k->consumer, NULL, 0);
+	struct position *at = arena_array(&k->run->arena, count, sizeof(*at));
+
+	consumer_assignment(k->consumer, at, count);
+	for (const struct position *p = at; p < at + count; p++)
+		if (p->offset > 0 && consumer_has_committed(k->consumer, p->topic, p->partition))
+			return true;
+	return false;
+}
+
+static bool range_has_offsets(const struct range *r)
+{
+	const struct range_part *part;
+
+	MAP_FOREACH (&r->parts, part, struct range_part, key.node)
+		if (part->begin_offset < part->end_offset)
+			return true;
+	return false;
+}
+
+void explain_empty(const struct consuming *k)
+{
+	const struct consumer_args *args = k->args;
+
+	if (!args->policy->explains_output || k->count > 0 || k->count_max == 0)
+		return;
+	if (args->partitioner)
+		output_note(k->run,
+			    "searched only the partition that --partitioner %s selects now; "
+			    "omit it to search all",
+			    args->partitioner_name);
+	if (k->read_count > 0)
+		return;
+	if (k->plan.group && args->from_beginning && explain_has_resumed(k))
+		output_note(k->run,
+			    "group '%s' has no new records: --from-beginning applies only without "
+			    "a committed offset, and --offset beginning reads them all again",
+			    k->plan.group);
+	if (args->from.kind == PLACE_BEFORE_END && k->plan.until.kind == PLACE_END &&
+	    !k->plan.times.has_end && range_has_offsets(&k->range))
+		output_note(k->run,
+			    "--offset -%" PRId64 " counts offsets, and these hold only transaction "
+			    "markers or gaps; --tail %" PRId64 " counts records",
+			    args->from.value, args->from.value);
+}
+
+void explain_aborted(const struct consuming *k)
+{
+	if (k->aborted_count > 0)
+		output_warn(k->run,
+			    "printed at least %" PRId64 " record%s of aborted transactions; "
+			    "--isolation-level read_committed leaves them out",
+			    k->aborted_count, k->aborted_count == 1 ? "" : "s");
+}
+
+void explain_unread(const struct consuming *k)
+{
+	if (!k->args->policy->explains_output || !k->plan.group || !k->plan.commits || k->exec ||
+	    k->count == 0)
+		return;
+
+	int unread_bytes = writer_await_reader();
+
+	if (unread_bytes < 0)
+		return;
+	if (!writer_reader_is_gone()) {
+		/* A slow reader is ordinary, so this is only for somebody who tries a loop out. */
+		if (unread_bytes > 0 && isatty(STDERR_FILENO))
+			output_note(k->run,
+				    "committed records that are still in the pipe; " UNREAD_REMEDY);
+		return;
+	}
+	/* The reader has taken the only record, or was idle when Ctrl-C reached it too. */
+	if (unread_bytes == 0 && (k->count == 1 || signals_came()))
+		return;
+	output_warn(k->run,
+		    "the reader of the output exited early, and may have missed some of the "
+		    "%" PRIu64 " record%s committed for group '%s' (" UNREAD_REMEDY
+		    "); reading began at %s",
+		    k->count, k->count == 1 ? "" : "s", k->plan.group,
+		    skipped_starts_text(&k->filtered, &k->run->arena));
+}

@@ -1,0 +1,14 @@
+/* Explains output that is not what it seems to be. Apache's names print none of this. */
+#ifndef KAVKA_CMD_CONSUMER_EXPLAIN_H
+#define KAVKA_CMD_CONSUMER_EXPLAIN_H
+
+#include "cmd/consumer/consumer_int.h"
+
+/* Why nothing was printed, if that is so and an option is the cause. Needs the assignment. */
+void explain_empty(const struct consuming *k);
+/* Records of aborted transactions, unless the user has asked for them. */
+void explain_aborted(const struct consuming *k);
+/* After the last commit: records that the reader of stdout may never process. */
+void explain_unread(const struct consuming *k);
+
+#endif

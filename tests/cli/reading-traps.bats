@@ -1,0 +1,176 @@
+#!/usr/bin/env bats
+# If these fail: a command that reads records gives a misleading result in silence, or warns of a
+# correct one.
+# bats file_tags=slow
+
+load common
+
+setup_file()
+{
+	suite_start
+}
+
+teardown_file()
+{
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+	kavka topics create "$T" --partitions 1 --config retention.ms=-1 --wait --quiet
+}
+
+kavka() { timeout 100 "$KAVKA_BIN" "$@" -b "$BROKER"; }
+
+consume() { run -0 --separate-stderr kavka consumer "$T" "$@"; }
+
+ends_at() { [ "$(kavka offsets "$T" --json | jq .offset)" = "$1" ]; }
+
+# at "MS..." [OPTION...]: a batch of records whose values are their timestamps.
+at()
+{
+	jq -c '{value: tostring, timestamp: .}' <<<"$1" | kavka producer "$T" --input json "${@:2}"
+}
+
+# abort_then_commit LINE LINE: in an empty topic. The second producer aborts the first one's record.
+abort_then_commit()
+{
+	local options=(--key-delimiter : --transactional-id "$T") input pid
+
+	mkfifo input
+	"$KAVKA_BIN" producer "$T" -b "$BROKER" "${options[@]}" --sync <input 3>&- &
+	pid=$!
+	exec {input}>input
+	echo "$1" >&"$input"
+	wait_for 60 ends_at 1
+	kill -KILL "$pid"
+	wait "$pid" || true
+	exec {input}>&-
+	kavka producer "$T" "${options[@]}" <<<"$2"
+	wait_for 60 ends_at 4
+}
+
+# selects VALUES WARNING OPTION...: in each command with a range.
+selects()
+{
+	local target=$T-copy$((++copy_count)) dir file
+
+	[ "$(kavka consumer "$T" -e --quiet "${@:3}" 2>consumer.err | xargs)" = "$1" ]
+	[ "$(kavka topics count "$T" --quiet "${@:3}" 2>count.err)" = "$(wc -w <<<"$1")" ]
+	kavka copy "$T" "$target" --quiet "${@:3}" 2>copy.err
+	[ "$(kavka consumer "$target" -q -e -o beginning | xargs)" = "$1" ]
+	dir=$(find "$BATS_FILE_TMPDIR" -type d -name "$T-0")
+	[ -z "$dir" ] || [ "$("$KAVKA_BIN" cat "$dir" "${@:3}" 2>cat.err | xargs)" = "$1" ]
+	tail ./*.err
+	for file in ./*.err; do
+		if [ -n "$2" ]; then grep -q "$2.*--exact-times" "$file"; else [ ! -s "$file" ]; fi
+	done
+}
+
+@test "times: disorder across a bound is reported, and --exact-times selects by timestamp" {
+	at "10 20 30 21"
+	at "11 22 31"
+	selects "20" "omits at least 2 records" --offset @20 --until @30
+	selects "20 21 22" "" --offset @20 --until @30 --exact-times
+	selects "20 30 21 11 22 31" "includes at least 1 record " --offset @20
+	selects "20 30 21 22 31" "" --offset @20 --exact-times
+	selects "10 11" "" --offset beginning --until @20 --exact-times
+}
+
+@test "times: disorder shows in later compressed batches" {
+	at "10 20" --compression-codec gzip
+	at "30 31" --compression-codec gzip
+	at "21 32" --compression-codec gzip
+	selects "20" "omits at least 1 record " --offset @20 --until @30
+}
+
+@test "times: disorder that crosses no bound is not reported" {
+	at "11 10 22 20 31 30"
+	selects "22 20" "" --offset @20 --until @30
+}
+
+@test "times: --exact-times needs a time, and keeps no progress beyond its end" {
+	run -2 kavka consumer "$T" -o 1 -e --exact-times
+	run -2 kavka topics count "$T" --exact-times
+	run -2 kavka consumer "$T" -G "$T" --until @30 --exact-times
+	run -2 kavka copy "$T" "$T-copy" --until @30 --exact-times
+	consume -G "$T" --until @30 --exact-times --no-commit
+}
+
+@test "times: cat takes --since" {
+	at "10 20 30"
+	kavka backup saved --topic "$T"
+	[ "$("$KAVKA_BIN" cat saved --since 20 | xargs)" = "20 30" ]
+	run -2 "$KAVKA_BIN" cat saved --since 20 --offset 1
+}
+
+@test "aborted records: printing one is reported, unless it was asked for" {
+	abort_then_commit ann:cancelled bob:paid
+	for options in "--key ann" "--tail 2" "--output table" "-o beginning -e --json"; do
+		# shellcheck disable=SC2086
+		consume -q $options
+		out_has cancelled
+		err_has "warning: printed at least 1 record of aborted transactions"
+	done
+	for options in "--key bob" "--tail 1" --latest "--key ann --isolation-level read_uncommitted"; do
+		# shellcheck disable=SC2086
+		consume -q $options
+		err ""
+	done
+	run -0 consumer --topic "$T" --partition 0 --offset 0 --max-messages 2
+	[[ $output != *aborted* ]]
+}
+
+@test "aborted records: neither --exec nor wait --records sees them" {
+	abort_then_commit ann:cancelled bob:paid
+	kavka wait --topic "$T" --records 1
+	run -1 kavka wait --topic "$T" --records 2 --once
+	consume -o beginning -e --exec cat
+	out paid
+}
+
+@test "a reader that exits early is reported if the group has committed its records" {
+	seq 100 | kavka producer "$T"
+	kavka consumer "$T" -G "$T" --from-beginning -q 2>errors | head -n 1
+	grep "warning: .* 100 records committed for group '$T' (--exec.* $T-0@0" errors
+	kavka consumer "$T" --from-beginning -q 2>errors | head -n 1
+	kavka consumer "$T" -G "$T-all" --from-beginning -e -q 2>>errors | wc -l
+	kavka consumer "$T" -G "$T-one" --from-beginning -n 1 -q 2>>errors | head -n 1
+	[ ! -s errors ]
+}
+
+@test "a tombstone in CSV is reported" {
+	printf '%s\n' 'a:{"n":1}' 'b:{"n":2}' a:NULL | kavka producer "$T" -K : --null-marker NULL
+	consume -q -o beginning -e --output csv --key-column k
+	err_has "warning: printed 1 tombstone as empty cells"
+	consume -q --latest --output csv --key-column k
+	err ""
+}
+
+@test "an empty result is explained if an option is its cause" {
+	consume -G "$T" --from-beginning -e
+	err "Processed a total of 0 messages"
+	consume -o -1 -e
+	err "Processed a total of 0 messages"
+	kavka producer "$T" --transactional-id "$T" <<<1
+	wait_for 60 ends_at 2
+	consume -o -1 -e
+	err_has "--tail 1 counts records"
+	consume -G "$T" --from-beginning -e
+	err "Processed a total of 1 messages"
+	consume -G "$T" --from-beginning -e
+	err_has "--from-beginning applies only without a committed offset"
+	consume --key ann --partitioner java
+	err_has "searched only the partition"
+}
+
+@test "an escape that looks octal stays decimal, with a warning" {
+	kavka producer "$T" <<<1
+	consume -q --tail 1 --format '%s\037'
+	out "1%"
+	err_has '\x1f for the octal value'
+	consume -q --tail 1 --format '\65\007\009\x1f'
+	err ""
+}
