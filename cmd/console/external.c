@@ -1,6 +1,7 @@
 /* The console's child processes: other kavka commands and the editor. */
 #include "cmd/cli/connection/profile.h"
 #include "cmd/cli/help/hint.h"
+#include "cmd/cli/process/no_exec.h"
 #include "cmd/console/console_int.h"
 
 #include "base/memory_file.h"
@@ -40,6 +41,7 @@ static int external_start(struct console *c, const struct shell_words *words,
 			     client_config_str(c->admin.config, CC_BOOTSTRAP_SERVERS)),
 		arena_printf(&c->scratch, COMMAND_CONFIG_VARIABLE "=/dev/fd/%d",
 			     SUBPROCESS_EXTRA_FD),
+		NO_EXEC_VARIABLE "=1",
 		NULL,
 	};
 	int rc;

@@ -21,7 +21,7 @@ static const struct rule {
 	 "partitions replication-factor replica-assignment config if-not-exists wait dry-run",
 	 "topic topic-id if-exists exclude-internal sizes topics-with-overrides "
 	 "under-replicated-partitions unavailable-partitions at-min-isr-partitions "
-	 "under-min-isr-partitions activity idle since offset until top-keys"},
+	 "under-min-isr-partitions activity idle since offset until exact-times top-keys"},
 	{"topics purge", "topic before dry-run", NULL},
 	{"producer",
 	 "topic key key-delimiter header partition timestamp tombstone null-marker input "
@@ -33,7 +33,7 @@ static const struct rule {
 	 RECORD_OPTIONS
 	 "topic include from-beginning since offset partition tail max-messages until exit "
 	 "timeout-ms isolation-level latest sort partitioner truncate skip-message-on-error "
-	 "verbose"},
+	 "verbose exact-times"},
 	{"share-consumer", RECORD_OPTIONS "topic group max-messages timeout-ms reject release",
 	 NULL},
 	{"users", "user password mechanism iterations", NULL},

@@ -112,6 +112,7 @@ looks()
 	runs 'topics list' 400
 	runs '{"command":"broker"}' 400
 	runs '{"command":"topics list","options":{"command-config":"/dev/null"}}' 400
+	runs '{"command":"consumer","options":{"topic":"t","exit":true,"exec":"true"}}' 400
 	runs '{"command":"lab kill","arguments":["1"]}' 400
 	runs "{\"command\":\"topics create\",\"options\":{\"topic\":\"$T\"}}" 403
 	has '.error | test("--allow-changes")'

@@ -86,11 +86,25 @@ static void test_a_new_verb_is_denied(void **state UNUSED)
 	arena_fini(&a);
 }
 
+static void test_no_command_runs_for_a_record(void **state UNUSED)
+{
+	struct arena a;
+
+	arena_init(&a);
+	commands = table;
+	check_line(&a, ALLOWED, "kavka consumer t --group g --exit");
+	check_line(&a, REFUSED, "kavka consumer t --group g --exit --exec true");
+	check_line(&a, REFUSED, "kavka consume t -exec=true");
+	check_line(&a, REFUSED, "kafka-console-consumer --topic t --exec true");
+	arena_fini(&a);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_every_verb_in_every_spelling),
 		cmocka_unit_test(test_a_new_verb_is_denied),
+		cmocka_unit_test(test_no_command_runs_for_a_record),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
