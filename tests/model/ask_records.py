@@ -77,6 +77,57 @@ def consumer_resume(q):
     expect_printed(in_partition_order(rows + consume(q, *options)), records, is_decoded=True)
 
 
+def consumer_exec(q):
+    """One record fails. It becomes a dead letter, or the group's next run begins with it."""
+    selection = random_filter(q.rng, q.topic.encoding)
+    records = selection.select(q.topic.read(read_committed=True))
+    if not records:
+        return
+    bad, retries = q.rng.choice(records), q.rng.randint(0, 1)
+    options = ["--group", q.name, "--exit", *selection.options]
+    failing = ["consumer", q.topic.name, *q.topic.encoding.options, *options, "--from-beginning",
+               "--retries", retries, "--exec",
+               f"test $KAVKA_PARTITION@$KAVKA_OFFSET != {bad.partition}@{bad.offset} && cat"]
+    if q.rng.random() < 0.5:
+        q.system.create_topic(q.name, 1)
+        rows = q.json(*failing, "--dead-letter", q.name)
+        expect("dead letters", [m.value() for m in q.system.read_target(q.name, 1)], [bad.value])
+        records.remove(bad)
+    else:
+        rows = q.json(*failing, statuses=(1,))
+    rows += consume(q, *options, "--exec=cat")
+    expect_printed(in_partition_order(rows), records, is_decoded=True)
+    expect("retries", sum("; retry " in line for line in q.transcript), retries)
+
+
+def wait_records(q):
+    selection = random_filter(q.rng, q.topic.encoding)
+    records = selection.select(q.topic.read(read_committed=True))
+    command = ["wait", "--topic", q.topic.name, *q.topic.encoding.options, *selection.options,
+               *PATIENT]
+    if q.rng.random() < 0.5:
+        time = q.time()
+        command += ["--since", time]
+        records = [r for r in records if r.timestamp >= time]
+    if records:
+        q.run(*command, "--records", len(records))
+    q.run(*command, "--records", len(records) + 1, "--once", statuses=(1,))
+
+
+def exact_times(q):
+    start, until = sorted([q.time(), q.time()])
+    records = model.within_times(q.topic.read(read_committed=True), start, until)
+    bounds = [f"--since={start}", f"--until=@{until}", "--exact-times"]
+    options = [*bounds, "--isolation-level=read_committed"]
+    expect_printed(in_partition_order(consume(q, *options, "--exit")), records, is_decoded=True)
+    directories = [q.system.partition_directory(q.topic, p) for p in q.topic.partitions]
+    expect_printed(q.json("cat", *directories, *options), records, is_decoded=False)
+    [answer] = q.json("topics", "analyze", q.topic.name, *bounds, *PATIENT)
+    expect("number of records", answer["records"], len(records))
+    q.run("copy", q.topic.name, q.name, f"--offset=@{start}", *bounds[1:], statuses=job_statuses(q))
+    expect_written(q.system.read_target(q.name, len(q.topic.partitions)), records)
+
+
 def cat(q):
     start, until, bounds = q.range()
     read_committed, isolation = q.isolation()
@@ -157,4 +208,4 @@ def backup_restore(q):
 # How often each is asked of one history.
 QUESTIONS = {consumer_range: 4, consumer_search: 1, consumer_tail: 1, consumer_latest: 1,
              consumer_resume: 1, cat: 2, copy: 1, analyze: 2, offsets: 1, web_records: 1,
-             backup_restore: 1}
+             backup_restore: 1, consumer_exec: 1, wait_records: 1, exact_times: 1}

@@ -166,6 +166,11 @@ class Group:
         return sum(max(p.start - at, 0) for _, p, at in self.positions() if at is not None)
 
 
+def within_times(records, start, until):
+    """--exact-times: a record's position in the log does not matter."""
+    return [r for r in records if start <= r.timestamp < until]
+
+
 def by_partition(records):
     partitions = {}
     for record in records:

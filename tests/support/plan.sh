@@ -127,6 +127,7 @@ clients_lane()
 	isolated "changes against a model" 600 tests/model/run --changes --seeds "$(pick 42 1000)"
 	isolated "views and predictions" 600 tests/model/safety --seeds "$(pick 3 30)"
 	isolated "jobs against a model" 400 tests/chaos/jobs --short
+	isolated "consumer --exec under chaos" 400 tests/chaos/exec --short
 	isolated "migrate under chaos" 400 tests/chaos/migrate --short
 	isolated "Connect under chaos" 400 tests/chaos/connect --short
 	isolated "Connect's PostgreSQL sink" 300 tests/interop/connect/postgres-sink
@@ -173,6 +174,8 @@ clients_lane()
 	isolated "long tiered chaos, directory" 100 tests/chaos/tiered --seed 7
 	isolated "long tiered chaos, S3" 100 tests/chaos/tiered --store s3 --seed 7
 	isolated "long jobs against a model" 400 tests/chaos/jobs --seed 1 --rounds 30
+	isolated "long consumer --exec under chaos" 100 tests/chaos/exec --seed 7
+	isolated "consumer --exec under chaos, Apache" 100 tests/chaos/exec --kind apache --seed 7
 	isolated "copy under chaos" 100 tests/chaos/copy --nodes 3 --seconds 120 --seed 7
 	isolated "migrate under chaos, Apache to kavka and back" 100 \
 		tests/chaos/migrate --kinds apache,kavka,apache --nodes 3 --seconds 120 --seed 7

@@ -1,0 +1,292 @@
+#!/usr/bin/env bats
+# If these fail: consumer --exec loses a record, alters it, or leaves a process behind.
+# bats file_tags=slow
+# shellcheck disable=SC2016 # the commands expand their own variables
+
+load common
+load terminal
+
+setup_file()
+{
+	suite_start group.consumer.heartbeat.interval.ms=200 \
+		group.consumer.min.heartbeat.interval.ms=200
+}
+
+teardown_file()
+{
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+	workers=()
+	kavka topics create "$T" "$T.dead" --partitions 2 --config retention.ms=-1 --wait --quiet
+}
+
+teardown()
+{
+	{ kill -KILL "${workers[@]}" && wait "${workers[@]}"; } 2>/dev/null || true
+	terminal kill-server 2>/dev/null || true
+}
+
+kavka() { timeout 100 "$KAVKA_BIN" "$@" -b "$BROKER"; }
+
+numbers() { seq "$1" | kavka producer "$T" -p "${2:-0}"; }
+
+# each COMMAND [OPTION...]: runs it for the records that the group has left.
+each() { kavka consumer "$T" -G "$T" --from-beginning --exit --quiet --exec "$@"; }
+
+# worker COMMAND [OPTION...]: the same in the background, without an end.
+worker()
+{
+	"$KAVKA_BIN" consumer "$T" -b "$BROKER" -G "$T" --from-beginning --exec "$@" \
+		2>>workers.err 3>&- &
+	workers+=($!)
+}
+
+# exits_with STATUS: of the first worker.
+exits_with()
+{
+	local status=0
+
+	wait "${workers[0]}" || status=$?
+	workers=("${workers[@]:1}")
+	[ "$status" = "$1" ]
+}
+
+group_has() { kavka groups describe "$T" --json | jq -e "$1" >/dev/null; }
+
+committed() { group_has "[.offsets | sort_by(.partition)[].currentOffset] == [$1]"; }
+
+letters() { kavka consumer "$T.dead" -o beginning -e -q "$@"; }
+
+screen() { terminal capture-pane -p; }
+
+is_gone() { [[ "$(ps -o stat= -p "$(<"$1")")" != [RSD]* ]]; }
+
+@test "exec: the command gets the exact bytes, and need not read them" {
+	head -c 500000 /dev/urandom >value
+	kavka producer "$T" --file value
+	run -0 each 'cmp - value && echo same' --no-commit
+	out same
+	run -0 each true
+	out ""
+}
+
+@test "exec: variables tell null from empty, and no record's text is evaluated" {
+	kavka producer "$T" --input json -p 1 <<'END'
+{"key":"$(touch x); `touch x`","value":"$(touch x)","timestamp":7}
+{"key":"","value":"","timestamp":8}
+{"key":null,"value":null,"timestamp":9}
+{"key":"a\u0000b","value":"v","timestamp":10}
+END
+	KAVKA_KEY=outer run -0 each 'echo "$KAVKA_PARTITION@$KAVKA_OFFSET $KAVKA_TIMESTAMP" \
+		"[${KAVKA_KEY-unset}] $KAVKA_KEY_LENGTH [$(cat)] $KAVKA_VALUE_LENGTH"'
+	out '1@0 7 [$(touch x); `touch x`] 21 [$(touch x)] 10
+1@1 8 [] 0 [] 0
+1@2 9 [unset] -1 [] -1
+1@3 10 [unset] 3 [v] 1'
+	[ ! -e x ]
+	run -0 kavka consumer "$T" -q --tail 1 --key-format hex --exec 'echo $KAVKA_TOPIC $KAVKA_KEY'
+	out "$T 610062"
+}
+
+@test "exec: a key that is too long for a variable is left out, with a note" {
+	printf '%0200000d:v\n' 1 | kavka producer "$T" --key-delimiter :
+	run -0 --separate-stderr kavka consumer "$T" -o beginning -e \
+		--exec 'echo "${KAVKA_KEY-unset} $KAVKA_KEY_LENGTH"'
+	out "unset 200000"
+	err_has '$KAVKA_KEY is unset'
+}
+
+@test "exec: a format or a jq result is the input, and a filter keeps the bytes" {
+	numbers 2
+	[ "$(each cat --no-commit --format '%o=%s;')" = "0=1;1=2;" ]
+	[ "$(each 'jq .offset' --no-commit --json | xargs)" = "0 1" ]
+	[ "$(each xargs --no-commit --jq '. * 10, . * 100')" = $'10 100\n20 200' ]
+	[ "$(each 'cat; echo .' --no-commit --jq '. > 1')" = 2. ]
+	run -5 kavka groups describe "$T"
+}
+
+@test "exec: a failure names the record, and the next run begins there" {
+	numbers 100
+	run -1 --separate-stderr each '[ $(cat) != 3 ] || exit 9'
+	err "kavka consumer: $T-0@2: the command exited with status 9"
+	committed 2,0
+	[ "$(each 'cat; echo' -n 2 --command-property enable.auto.commit=false | xargs)" = "3 4" ]
+	committed 4,0
+}
+
+@test "exec: all starting positions are committed before the first command" {
+	numbers 1 0
+	numbers 1 1
+	run each 'kill -KILL $PPID' --command-property auto.commit.interval.ms=600000
+	committed 0,0
+}
+
+@test "exec: no command runs if the group refuses commits" {
+	worker true
+	wait_for 60 committed 0,0
+	kavka producer "$T.dead" -p 0 <<<1
+	run -1 kavka consumer "$T.dead" -G "$T" -p 0 --from-beginning -e --exec 'touch ran'
+	[ ! -e ran ]
+}
+
+@test "exec: --retries bounds the attempts, each with the whole input" {
+	numbers 1
+	run -1 --separate-stderr each 'cat; [ $KAVKA_ATTEMPT = 3 ]' --retries 1
+	out 11
+	run -0 each 'cat; [ $KAVKA_ATTEMPT = 3 ]' --retries 5
+	out 111
+}
+
+@test "exec: copy --to-origin returns a dead letter as it was" {
+	seq 3 | kavka producer "$T" -p 1 --key k --header trace=7
+	run -0 --separate-stderr each '[ $(cat) != 20 ] || kill -KILL $$' --jq '. * 10' \
+		--dead-letter "$T.dead"
+	err_has "warning: $T-1@1: the command was killed by signal 9; written to $T.dead"
+	committed 0,3
+	[ "$(letters --has-header kavka.errors.offset=1 --has-header "kavka.errors.group=$T")" = 2 ]
+	kavka copy "$T.dead" --to-origin
+	kavka wait --topic "$T" --records 4
+	[ "$(each cat --format '%p %k %s %h')" = "1 k 2 trace=7" ]
+}
+
+@test "exec: a record that cannot be decoded stops the run, or becomes a dead letter" {
+	printf '%s\n' short 12345678 | kavka producer "$T" -p 0
+	run -1 each 'echo ran' --value-format long
+	committed 0,0
+	run -0 --separate-stderr each 'echo ran' --value-format long --dead-letter "$T.dead"
+	out ran
+	[ "$(letters)" = short ]
+}
+
+@test "exec: a record whose dead letter is refused is not committed" {
+	kavka topics create "$T.small" --config max.message.bytes=1 --wait
+	numbers 2
+	run -1 --separate-stderr each 'grep -q 1' --dead-letter "$T.small"
+	err_has "$T-0@1: the command exited with status 1; cannot write to $T.small"
+	committed 1,0
+}
+
+@test "exec: a command that cannot run, or cannot print, causes no dead letter" {
+	numbers 2
+	touch plain
+	for command in ./missing ./plain; do
+		run -1 each "$command" --retries 100 --dead-letter "$T.dead"
+	done
+	each yes --dead-letter "$T.dead" 2>errors | head -n 1
+	grep -q "standard output is closed" errors
+	committed 0,0
+	[ -z "$(letters)" ]
+}
+
+@test "exec: lines that would lose or repeat records are refused" {
+	run -2 each true --dead-letter "$T"
+	run -2 kavka consumer --include "$T.*" --exec true --dead-letter "$T.dead"
+	run -0 kavka consumer --include "$T" -e --exec true --dead-letter "$T.dead"
+	run -2 each ' '
+	run -2 each true --output csv
+	run -2 kavka consumer "$T" --retries 1
+	run -2 kavka share-consumer "$T" --exec true
+}
+
+@test "exec: the console cannot pass it" {
+	numbers 1
+	terminal new-session -d -x 200 "$KAVKA_BIN" console "$T" -b "$BROKER" 3>&-
+	sees_like "*>*"
+	text "\\consumer $T -o beginning -e --exec 'touch ran'"
+	keys Enter
+	sees_like "*--exec is not available*"
+	[ ! -e ran ]
+}
+
+@test "exec: a signal ends the command's processes, whose status then does not count" {
+	numbers 1
+	worker 'trap "exit 0" TERM; (trap "" TERM; exec sleep 300) & echo $! >child; wait' \
+		--dead-letter "$T.dead"
+	wait_for 60 test -s child
+	kill -TERM "${workers[0]}"
+	exits_with 143
+	wait_for 60 is_gone child
+	committed 0,0
+	[ -z "$(letters)" ]
+}
+
+@test "exec: after a signal, a command that succeeds is committed, and no other starts" {
+	numbers 3
+	worker 'kill -TERM $PPID'
+	exits_with 143
+	committed 1,0
+}
+
+@test "exec: SIGKILL leaves no process behind, and the finished records committed" {
+	numbers 3
+	worker '[ $(cat) != 3 ] || { sleep 300 & echo $! >child; wait; }'
+	wait_for 60 test -s child
+	wait_for 60 committed 2,0
+	kill -KILL "${workers[0]}"
+	exits_with 137
+	wait_for 60 is_gone child
+}
+
+@test "exec: membership outlasts max.poll.interval.ms" {
+	numbers 1
+	run -0 each 'sleep 3; cat' --command-property max.poll.interval.ms=2000 \
+		--command-property heartbeat.interval.ms=100
+	out 1
+	committed 1,0
+}
+
+# shares_work OPTION...: a second member joins while the first one's command runs.
+shares_work()
+{
+	local command='echo $KAVKA_OFFSET >>ran.$KAVKA_PARTITION; echo $PPID >>pids
+		until [ -e go ]; do sleep 0.05; done'
+
+	numbers 20 0
+	numbers 20 1
+	worker "$command" "$@"
+	wait_for 60 test -s pids
+	worker "$command" "$@"
+	wait_for 60 group_has '.members | length == 2'
+	touch go
+	wait_for 60 group_has '[.members[].assignment | length] == [1, 1]'
+	numbers 1 0
+	numbers 1 1
+	wait_for 60 committed 21,21
+	seq 0 20 | diff - ran.0
+	seq 0 20 | diff - ran.1
+	[ "$(sort -u pids | wc -l)" = 2 ]
+}
+
+@test "exec: an eager rebalance waits for the command, and repeats nothing" {
+	shares_work --command-property heartbeat.interval.ms=10
+}
+
+@test "exec: so does a cooperative one" {
+	shares_work --command-property heartbeat.interval.ms=10 \
+		--command-property partition.assignment.strategy=cooperative-sticky
+}
+
+@test "exec: so does one of the consumer protocol" {
+	shares_work --command-property group.protocol=consumer
+}
+
+@test "exec: an evicted member terminates its command, and the record runs again" {
+	local options=(--command-property max.poll.interval.ms=2000 --dead-letter "$T.dead"
+		--command-property heartbeat.interval.ms=100)
+	local command='[ -e child ] || { sleep 300 & echo $! >child; wait; }; cat >ran'
+
+	numbers 1
+	worker "$command" "${options[@]}"
+	wait_for 60 test -s child
+	worker "$command" "${options[@]}"
+	wait_for 60 grep -q "terminated the command, since the group has evicted" workers.err
+	wait_for 60 is_gone child
+	wait_for 60 committed 1,0
+	[ "$(<ran)" = 1 ]
+	[ -z "$(letters)" ]
+}
