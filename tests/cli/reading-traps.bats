@@ -164,6 +164,10 @@ selects()
 	err_has "--from-beginning applies only without a committed offset"
 	consume --key ann --partitioner java
 	err_has "searched only the partition"
+	consume -e --value-format hex --grep 31
+	err_has "--grep searched the stored bytes"
+	consume -e --value-format hex --grep 31 --readable
+	out 31
 }
 
 @test "an escape that looks octal stays decimal, with a warning" {

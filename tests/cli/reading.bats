@@ -224,7 +224,7 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	seq 1 100000 | put "$T"
 	read_topic -G "$T" --from-beginning 2>errors | (head -n 1 >printed)
 	[ "$(cat printed)" = 1 ]
-	[ ! -s errors ]
+	grep -q "warning: the reader of the output exited early" errors
 	first=$(committed "$T")
 	# At least the line that was read, at most what a pipe and its reader hold.
 	[ "$first" -ge 1 ]
