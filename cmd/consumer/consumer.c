@@ -220,7 +220,8 @@ static int consumer_init_decoding(struct consuming *k, struct err *err)
 		serde_set_outage_policy(f->serde, OUTAGE_FAILS_ALL);
 	else if (args->is_share ? !args->is_released : k->plan.commits)
 		serde_set_outage_policy(f->serde, OUTAGE_FAILS_FILTERS);
-	legible_init(k->run, &k->decoding, &options);
+	if (!args->exec)
+		legible_init(k->run, &k->decoding, &options);
 	return 0;
 }
 
