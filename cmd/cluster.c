@@ -8,6 +8,7 @@
 #include "cmd/cli/subcommands.h"
 
 #include "client/admin/admin.h"
+#include "cluster/hidden.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -349,7 +350,7 @@ static struct cluster_counts describe_count(const struct metadata_response *m, i
 	return counts;
 }
 
-static void describe_json(const struct metadata_response *m)
+static void describe_json(const struct metadata_response *m, bool is_visible_only)
 {
 	struct cluster_counts counts = describe_count(m, -1);
 	struct json_out j = {0};
@@ -358,6 +359,8 @@ static void describe_json(const struct metadata_response *m)
 	json_out_str(&j, "clusterId", m->cluster_id);
 	json_out_int(&j, "topicCount", counts.topics);
 	json_out_int(&j, "partitionCount", counts.partitions);
+	if (is_visible_only)
+		json_out_bool(&j, "visibleOnly", true);
 	json_out_open(&j, "brokers", '[');
 	for (int32_t i = 0; i < m->brokers_count; i++) {
 		const struct metadata_response_broker *b = &m->brokers[i];
@@ -409,6 +412,7 @@ static int describe_broker_cmp(const void *a, const void *b)
 static int cluster_describe_run(struct run *run, void *data)
 {
 	struct cluster_tool_args *args = data;
+	struct hidden_topics hidden = {.arena = &run->arena};
 	struct metadata_response *m;
 	struct connection connection;
 	enum output_format format;
@@ -422,15 +426,19 @@ static int cluster_describe_run(struct run *run, void *data)
 	if (!cluster_open(run, args, &connection, &format, &code))
 		return code;
 	rc = admin_metadata(connection.client, NULL, 0, &run->arena, &m, &err);
+	if (rc == 0)
+		rc = hidden_search(&hidden, connection.client, &err);
 	if (rc < 0)
 		return cluster_end(run, &connection, rc, &err);
 	if (m->brokers_count > 0)
 		qsort(m->brokers, (size_t)m->brokers_count, sizeof(*m->brokers),
 		      describe_broker_cmp);
 	if (format == OUTPUT_JSON)
-		describe_json(m);
+		describe_json(m, hidden_are_possible(&hidden));
 	else
 		describe_text(&run->arena, m);
+	if (hidden_warning(&hidden))
+		output_note(run, "%s", hidden_warning(&hidden));
 	return cluster_end(run, &connection, 0, &err);
 }
 

@@ -1,4 +1,5 @@
 /* offsets: where partitions begin and end, or are at a time (kafka-get-offsets). */
+#include "cmd/cli/admin/topic_set.h"
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
@@ -366,26 +367,39 @@ static void offsets_skip(const struct offsets *o, const struct position *p)
 			    kafka_error_text(p->error));
 }
 
+static int offsets_select_topics(struct offsets *o, const struct wanted *w, struct topic_set *set,
+				 struct err *err)
+{
+	const char **patterns = arena_array(&o->run->arena, w->rule_count, sizeof(*patterns));
+	const struct topic_query query = {
+		.args = {patterns, w->rule_count},
+		.internal = o->args->exclude_internal ? INTERNAL_EXCLUDED : INTERNAL_INCLUDED,
+		.lists_all = o->run->is_apache,
+	};
+	int rc;
+
+	for (unsigned i = 0; i < w->rule_count; i++)
+		patterns[i] = w->rules[i].topics ? filter_regex(w->rules[i].topics) : ".*";
+	rc = topic_set_select(set, o->run, o->client, &query, err);
+	return rc < 0 ? rc : topic_set_report(set, set->count == 0 && set->denied.count > 0, err);
+}
+
 /* The partitions of the cluster that are wanted, in print order. */
 static int offsets_select(struct offsets *o, const struct wanted *w, struct position **out,
 			  size_t *out_count, struct err *err)
 {
-	struct metadata_response *metadata;
+	struct topic_set set;
 	struct position *items;
-	size_t count = 0, max = 0;
-	int rc = admin_metadata(o->client, NULL, 0, &o->run->arena, &metadata, err);
+	size_t count = 0;
+	int rc = offsets_select_topics(o, w, &set, err);
 
-	for (int32_t t = 0; rc == 0 && t < metadata->topics_count; t++)
-		max += (size_t)metadata->topics[t].partitions_count;
 	if (rc < 0)
 		return rc;
-	items = arena_array(&o->run->arena, max + 1, sizeof(*items));
-	for (int32_t t = 0; t < metadata->topics_count; t++) {
-		const struct metadata_response_topic *topic = &metadata->topics[t];
+	items = arena_array(&o->run->arena, set.metadata.partitions.count + 1, sizeof(*items));
+	for (size_t t = 0; t < set.count; t++) {
+		const struct metadata_response_topic *topic =
+			metadata_index_topic(&set.metadata, set.names[t]);
 
-		if (o->args->exclude_internal &&
-		    (topic->is_internal || filter_is_internal(topic->name)))
-			continue;
 		for (int32_t p = 0; p < topic->partitions_count; p++) {
 			int32_t index = topic->partitions[p].partition_index;
 

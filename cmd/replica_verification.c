@@ -5,6 +5,7 @@
  * compares them as far as all replicas have them committed: they must end at the same offsets and
  * have the same checksums, which must match their contents. The next round continues after the last
  * compared batch, or after the records that a replica has only in tiered storage. */
+#include "cmd/cli/admin/topic_set.h"
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/process/signals.h"
 
@@ -15,7 +16,6 @@
 #include "client/partition_index.h"
 #include "config/config.h"
 #include "output/print.h"
-#include "pattern/filter.h"
 #include "wire/batch.h"
 
 #include <inttypes.h>
@@ -191,21 +191,24 @@ static void collect_brokers(struct verification *v)
 			v->brokers[v->broker_count++] = v->brokers[i];
 }
 
-/* Keeps only the selected topics. */
-static int filter_topics(const struct verification *v, struct metadata_response *metadata,
+/* Gives the metadata of only the selected topics. */
+static int select_topics(const struct verification *v, struct metadata_response *out,
 			 struct err *err)
 {
-	struct filter *filter = filter_new(v->args->topics, err);
-	int32_t count = 0;
+	const char *pattern = v->args->topics;
+	const struct topic_query query = {
+		.args = {&pattern, 1}, .lists_all = true, .searches_hidden = true};
+	struct topic_set set;
+	int rc = topic_set_select(&set, v->run, v->client, &query, err);
 
-	if (!filter)
-		return E_USAGE;
-	for (int32_t i = 0; i < metadata->topics_count; i++)
-		if (filter_matches(filter, metadata->topics[i].name))
-			metadata->topics[count++] = metadata->topics[i];
-	metadata->topics_count = count;
-	filter_free(filter);
-	return 0;
+	if (rc < 0)
+		return rc == E_INVALID ? E_USAGE : rc;
+	*out = *set.metadata.response;
+	out->topics_count = 0;
+	for (int32_t i = 0; i < set.metadata.response->topics_count; i++)
+		if (topic_set_has(&set, out->topics[i].name))
+			out->topics[out->topics_count++] = out->topics[i];
+	return topic_set_report(&set, false, err);
 }
 
 /* Each broker compacts at a different time, so the replicas of a compacted topic legitimately
@@ -238,12 +241,10 @@ static int drop_compacted(const struct verification *v, struct metadata_response
 
 static int choose_partitions(struct verification *v, struct err *err)
 {
-	struct metadata_response *metadata;
+	struct metadata_response selected = {0}, *metadata = &selected;
 	size_t max = 0;
-	int rc = admin_metadata(v->client, NULL, 0, &v->run->arena, &metadata, err);
+	int rc = select_topics(v, metadata, err);
 
-	if (rc == 0)
-		rc = filter_topics(v, metadata, err);
 	if (rc == 0 && v->args->once && metadata->topics_count > 0)
 		rc = drop_compacted(v, metadata, err);
 	if (rc < 0)

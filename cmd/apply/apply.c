@@ -109,7 +109,8 @@ static void apply_warn_literal(const struct apply *a, const char *pattern,
 {
 	struct arena *arena = &a->run->arena;
 	struct filter *used =
-		pattern ? filter_new(filter_quote_all_names(arena, pattern), NULL) : NULL;
+		pattern ? filter_new(filter_quote(arena, pattern, PURPOSE_DESTROY, NULL, 0), NULL)
+			: NULL;
 
 	if (!used)
 		return;
@@ -139,7 +140,7 @@ static int apply_load(struct apply *a, struct err *err)
 	if (rc == 0 && query.topic_pattern)
 		quoted = spec_quote_names(spec, NULL, query.topic_pattern, &spec->arena);
 	if (quoted && apply_may_lose_data(a, quoted)) {
-		quoted = filter_quote_all_names(&spec->arena, query.topic_pattern);
+		quoted = filter_quote(&spec->arena, query.topic_pattern, PURPOSE_DESTROY, NULL, 0);
 		/* Pruning also selects among the cluster's topics, so it warns once it has them. */
 		if (!a->args->prune)
 			apply_warn_literal(a, query.topic_pattern, NULL);

@@ -9,6 +9,7 @@
 #include "base/units.h"
 #include "client/admin/admin.h"
 #include "client/admin/rights.h"
+#include "cluster/hidden.h"
 #include "output/print.h"
 #include "transfer/lateness.h"
 
@@ -169,32 +170,22 @@ static int backup_drop_hidden(struct backup *b, struct err *err)
 {
 	struct job *job = &b->job;
 	const struct manifest *m = &b->writer.store.manifest;
-	struct str *names = arena_array(&job->run->arena, m->topic_count, sizeof(*names));
-	struct metadata_response *response;
-	size_t count = 0;
+	struct hidden_topics hidden = {.arena = &job->run->arena};
+	struct err why = {0};
 
 	for (size_t i = 0; i < m->topic_count; i++) {
 		const struct backup_topic *t = m->topics[i];
 
 		if (t == manifest_topic(m, t->name) && (t->gone_ms < 0 || b->writer.expires) &&
 		    selection_has(job, t->name) && !spec_find_topic(&b->spec, t->name))
-			names[count++] = t->name;
+			hidden_suspect(&hidden, t->name);
 	}
-	if (count == 0)
-		return 0;
 
-	int rc = admin_metadata(job->connection.client, names, count, &job->run->arena, &response,
-				err);
+	int rc = hidden_confirm(&hidden, job->connection.client, err);
 
-	for (int32_t i = 0; rc == 0 && i < response->topics_count; i++) {
-		struct err why = {0};
-
-		if (response->topics[i].error_code != KERR_TOPIC_AUTHORIZATION_FAILED)
-			continue;
-		err_set(&why, E_KAFKA,
-			"ACLs hide it; allow Describe on it, or use --exclude-topic");
-		selection_drop(job, response->topics[i].name, &why);
-	}
+	err_set(&why, E_KAFKA, "ACLs hide it; allow Describe on it, or use --exclude-topic");
+	for (size_t i = 0; i < hidden.count; i++)
+		selection_drop(job, hidden.names[i], &why);
 	return rc;
 }
 

@@ -1,4 +1,5 @@
 /* configs: describe and change configs and quotas (kafka-configs). */
+#include "cmd/cli/admin/topic_set.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
 #include "cmd/cli/connection/connect_zookeeper.h"
@@ -8,7 +9,6 @@
 #include "client/guard/guard.h"
 #include "output/json_out.h"
 #include "output/print.h"
-#include "pattern/filter.h"
 
 #include <errno.h>
 #include <string.h>
@@ -227,12 +227,6 @@ static void configs_said(const struct configs *c, struct str name, const struct 
 	}
 }
 
-/* A name with characters that no topic has is a pattern. */
-static bool topic_is_pattern(const char *text)
-{
-	return text[strspn(text, TOPIC_BYTES)] != '\0';
-}
-
 static bool changes_may_lose_data(const struct changes *changes)
 {
 	for (const struct change *c = changes->items; c < changes->items + changes->count; c++)
@@ -241,60 +235,36 @@ static bool changes_may_lose_data(const struct changes *changes)
 	return false;
 }
 
-/* Sets is_selected[i] for the topics that a name or pattern selects; there must be one. */
-static int configs_match_topics(struct configs *c, const char *text, const struct str *topics,
-				size_t count, bool *is_selected, struct err *err)
-{
-	bool is_pattern = topic_is_pattern(text), is_found = false;
-	const char *quoted = text, *warning;
-	struct filter *filter;
-
-	if (verb_is(c->run, "alter unset") && changes_may_lose_data(&c->changes))
-		quoted = filter_quote_all_names(c->arena, text);
-	else if (verb_is(c->run, "alter unset") || !is_pattern)
-		quoted = filter_quote_names(c->arena, text, topics, count);
-	filter = filter_new(quoted, err);
-	if (!filter)
-		return E_INVALID;
-	warning = filter_literal_warning(c->arena, text, filter, topics, count);
-	if (warning)
-		print_error("%s: warning: %s\n", c->run->name, warning);
-	for (size_t i = 0; i < count; i++) {
-		if (filter_is_internal(topics[i]) && (is_pattern || filter_has_wildcard(text)))
-			continue;
-		if (filter_matches(filter, topics[i]))
-			is_selected[i] = is_found = true;
-	}
-	filter_free(filter);
-	return is_found ? 0 : err_set(err, E_NOT_FOUND, "no topic matches '%s'", text);
-}
-
 /* The first entity's name, if any, or the topics that the operands select. */
 static int configs_select(struct configs *c, struct str **names, size_t *count, struct err *err)
 {
 	const char *first = c->entities.names[0].data;
-	struct opt_list wanted = c->args->topics;
-	size_t all_count;
-	bool *is_selected;
+	struct topic_query query = {
+		.args = c->args->topics,
+		.names = NAME_AS_FOR_CHANGE,
+		.internal = INTERNAL_IF_NAMED,
+	};
+	struct topic_set set;
 	int rc;
 
 	*names = c->entities.names;
 	*count = MIN(c->entities.name_count, 1u);
 	if (*count == 0 || c->run->is_apache || !entities_have_type(&c->entities, "topics"))
 		return 0;
-	if (wanted.count <= 1 && !topic_is_pattern(first) && !filter_has_wildcard(first))
+	/* The configs of one topic need no Describe on it. */
+	if (query.args.count <= 1 && filter_is_name(first) && !filter_has_wildcard(first))
 		return 0;
-	if (wanted.count == 0) /* --entity-name */
-		wanted = (struct opt_list){&first, 1};
-	rc = resource_list(c, c->entities.types[0], names, &all_count, err);
-	is_selected = arena_array(c->arena, all_count + 1, sizeof(*is_selected));
-	for (unsigned i = 0; rc == 0 && i < wanted.count; i++)
-		rc = configs_match_topics(c, wanted.items[i], *names, all_count, is_selected, err);
-	*count = 0;
-	for (size_t i = 0; i < all_count; i++)
-		if (is_selected[i])
-			(*names)[(*count)++] = (*names)[i];
-	return rc;
+	if (query.args.count == 0) /* --entity-name */
+		query.args = (struct opt_list){&first, 1};
+	if (verb_is(c->run, "alter unset")) {
+		query.purpose =
+			changes_may_lose_data(&c->changes) ? PURPOSE_DESTROY : PURPOSE_CHANGE;
+		query.searches_hidden = true;
+	}
+	rc = topic_set_select(&set, c->run, c->client, &query, err);
+	*names = set.names;
+	*count = set.count;
+	return rc < 0 ? rc : topic_set_report(&set, true, err);
 }
 
 static int configs_describe(void *ctx, struct err *err)

@@ -278,7 +278,8 @@ static int copy_options(struct copy *c, struct err *err)
 	if (args->partitioner && key_partitioner_parse(args->partitioner, &o->partitioner, err) < 0)
 		return E_USAGE;
 	if (args->origins) {
-		o->origins = filter_new(filter_quote_all_names(&run->arena, args->origins), err);
+		o->origins = filter_new(
+			filter_quote(&run->arena, args->origins, PURPOSE_DESTROY, NULL, 0), err);
 		if (!o->origins)
 			return err_add(err, E_USAGE, "--origins");
 	}

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin/admin.h"
+#include "cluster/hidden.h"
 #include "transfer/continuity.h"
 #include "pattern/filter.h"
 #include "client/admin/open_txn.h"
@@ -237,6 +238,38 @@ static void plan_find_missing(struct copying *c, const struct planned_topic *top
 	}
 }
 
+static bool plan_would_match(void *ctx, struct str name)
+{
+	return plan_matches(ctx, name, filter_is_internal(name));
+}
+
+/* Warns of the sources that the listing has omitted because of ACLs. */
+static int plan_find_hidden(struct copying *c, const struct plan *all, struct err *err)
+{
+	struct arena *a = &c->session_arena;
+	struct hidden_topics hidden = {a, .matters = plan_would_match, .ctx = c};
+	struct str *listed = arena_array(a, all->count + 1, sizeof(*listed)), *absent;
+	struct filter *filter = filter_new(c->options.from, NULL);
+	int rc = hidden_search(&hidden, c->source.client, err);
+
+	for (size_t i = 0; i < all->count; i++)
+		listed[i] = all->topics[i].name;
+
+	size_t count = filter_unmatched_names(filter, listed, all->count, a, &absent);
+
+	filter_free(filter);
+	for (size_t i = 0; i < count; i++)
+		hidden_suspect(&hidden, absent[i]);
+	if (rc == 0 && count > 0)
+		rc = hidden_confirm(&hidden, c->source.client, err);
+	if (rc == 0 && hidden.count > 0)
+		c->options.warn(c->options.ctx, arena_printf(a, "not authorized to describe %s",
+							     hidden_text(&hidden)));
+	else if (rc == 0 && hidden_warning(&hidden))
+		c->options.warn(c->options.ctx, hidden_warning(&hidden));
+	return rc;
+}
+
 static int plan_sources(struct copying *c, struct err *err)
 {
 	struct plan all;
@@ -250,6 +283,10 @@ static int plan_sources(struct copying *c, struct err *err)
 		c->options.is_one_cluster || str_eq(all.cluster_id, c->target_cluster_id);
 	if (c->pattern)
 		plan_prefer_name(c, &all);
+	if (c->pattern && !c->missing)
+		rc = plan_find_hidden(c, &all, err);
+	if (rc < 0)
+		return rc;
 	for (size_t i = 0; i < all.count; i++) {
 		const struct planned_topic *t = &all.topics[i];
 		struct str to;

@@ -133,7 +133,7 @@ static void audit_throttles(struct doctor *d,
 	const struct cluster_state *s = &d->state;
 	struct tally throttled = {0};
 
-	if (s->lacks_moves)
+	if (fact_is_missing(&s->facts.moves))
 		return;
 	for (const struct cluster_topic *t = s->topics; t < s->topics + s->topic_count; t++) {
 		for (int32_t i = 0; i < t->partition_count; i++)

@@ -219,6 +219,15 @@ static const struct metadata_response_topic *find_topic(const struct doctor *d, 
 	return NULL;
 }
 
+static bool topic_is_denied(struct doctor *d, const char *name)
+{
+	struct hidden_topics denied = {.arena = &d->run->arena};
+	struct err ignored = {0};
+
+	hidden_suspect(&denied, str_of(name));
+	return hidden_confirm(&denied, d->client, &ignored) == 0 && denied.count > 0;
+}
+
 static void check_internal(struct doctor *d, const char *topic, const char *config, int64_t factor,
 			   const char *purpose, bool is_vital)
 {
@@ -240,6 +249,8 @@ static void check_internal(struct doctor *d, const char *topic, const char *conf
 			", but there %s %u broker%s; %s will not work",
 			config, factor, d->broker_count == 1 ? "is" : "are", d->broker_count,
 			d->broker_count == 1 ? "" : "s", purpose);
+	} else if (hidden_are_possible(&d->hidden) && topic_is_denied(d, topic)) {
+		finding(d, LEVEL_INFO, "internal", topic, NULL, "not authorized to describe it");
 	} else {
 		finding(d, LEVEL_INFO, "internal", topic, NULL,
 			"does not exist yet: it is created on first use");
@@ -428,6 +439,8 @@ void doctor_cluster(struct doctor *d)
 	}
 	check_quorum(d);
 	(void)!cluster_state_read(&d->state, d->client, STATE_CONFIGS | STATE_PLACEMENT, NULL);
+	d->hidden.arena = &d->run->arena;
+	(void)!hidden_search(&d->hidden, d->client, NULL);
 	doctor_partitions(d);
 	check_factors(d);
 	check_disks(d);

@@ -9,6 +9,7 @@
 #include "cmd/cli/output.h"
 
 #include "client/admin/admin.h"
+#include "cluster/hidden.h"
 #include "cluster/state.h"
 #include "net/probe.h"
 
@@ -54,6 +55,7 @@ struct doctor {
 	struct client *client;              /* NULL until a server was found */
 	struct metadata_response *metadata; /* of all topics */
 	struct cluster_state state;
+	struct hidden_topics hidden;
 	struct doctor_broker *brokers;
 	unsigned broker_count;
 

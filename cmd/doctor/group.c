@@ -119,7 +119,7 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 	int64_t worst = 0;
 	size_t count, lost = 0, counted = 0, unknown = 0;
 	struct peek peek = {.client = d->client, .mode = PEEK_NOT_ABORTED, .fails_fast = true};
-	const char *where = "";
+	const char *where = "", *scope = hidden_are_possible(&d->hidden) ? "visible " : "";
 	struct err err = {0};
 
 	if (g->error) {
@@ -128,7 +128,7 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 		return;
 	}
 	if (g->offset_count == 0)
-		finding(d, LEVEL_INFO, "group", id, NULL, "it has no committed offsets");
+		finding(d, LEVEL_INFO, "group", id, NULL, "it has no %scommitted offsets", scope);
 	if (read_bounds(d, g, &starts, &count, &err) < 0) {
 		finding(d, LEVEL_WARN, "group", id, NULL, "its lag is not known: %s",
 			err_message(&err));
@@ -177,8 +177,8 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 				     "%s, including %" PRId64 " in partitions without a commit",
 				     where, sum.uncommitted);
 	finding(d, sum.known > 0 && g->member_count == 0 ? LEVEL_WARN : LEVEL_OK, "group", id, NULL,
-		"%s%" PRId64 " records behind in %zu partition%s%s", unknown ? "at least " : "",
-		sum.known, counted, counted == 1 ? "" : "s", where);
+		"%s%" PRId64 " records behind in %zu %spartition%s%s", unknown ? "at least " : "",
+		sum.known, counted, scope, counted == 1 ? "" : "s", where);
 	if (peek.count > 0)
 		check_age(d, id, &peek, unknown > 0);
 }

@@ -218,7 +218,6 @@ static void symptom_report(struct doctor *d, const struct symptom *s, enum level
 void doctor_partitions(struct doctor *d)
 {
 	struct symptoms s = {0};
-	size_t count = 0;
 
 	check_cut_off(d);
 	for (int32_t i = 0; i < d->state.topic_count; i++) {
@@ -226,7 +225,6 @@ void doctor_partitions(struct doctor *d)
 
 		for (int32_t n = 0; n < t->partition_count; n++)
 			symptoms_add(d, &s, t->name, &t->partitions[n]);
-		count += (size_t)t->partition_count;
 	}
 
 	const char *restart = causes_remedy(d, &(struct causes){.down = s.all.down});
@@ -251,6 +249,15 @@ void doctor_partitions(struct doctor *d)
 	symptom_report(d, &s.offline, LEVEL_WARN, "replicas are offline", NULL);
 	if (d->counts[LEVEL_WARN] + d->counts[LEVEL_FAIL] == fault_count)
 		finding(d, LEVEL_OK, "partitions", "cluster", NULL,
-			"%zu partitions, all with a leader and in sync", count);
+			"%zu %spartitions, all with a leader and in sync",
+			cluster_state_partition_count(&d->state),
+			hidden_are_possible(&d->hidden) ? "visible " : "");
+	if (hidden_warning(&d->hidden))
+		finding(d, LEVEL_INFO, "partitions", "cluster", NULL, "%s",
+			hidden_warning(&d->hidden));
+	if (fact_is_missing(&d->state.facts.configs))
+		finding(d, LEVEL_INFO, "partitions", "cluster", NULL,
+			"min.insync.replicas is not checked: %s",
+			err_message(&d->state.facts.configs.why));
 	symptom_report(d, &s.moving, LEVEL_INFO, "moving", "kavka reassign --list");
 }

@@ -413,6 +413,8 @@ static int delete_all_topics(struct groups *g, struct str group, struct position
 	struct group_view view;
 	int rc = groups_read(g, group, &view, err);
 
+	if (rc == 0)
+		rc = groups_search_hidden(g, err);
 	return rc < 0 ? rc : groups_committed(g, &view, items, count, err);
 }
 

@@ -109,7 +109,7 @@ static void describe_print(struct groups *g, const struct group_view *all, size_
 		struct group_view shown = describe_shown(g, &views[i]);
 
 		if (g->format == OUTPUT_JSON)
-			groups_print_json(&shown);
+			groups_print_json(&shown, g->is_visible_only);
 		else
 			describe_text(g, &shown, code);
 	}
@@ -191,9 +191,7 @@ int groups_run_describe(void *ctx, struct err *err)
 		return groups_run_watch(g, err);
 	if (g->args->topology)
 		return streams_describe_topologies(g, &g->exit_code, err);
-	rc = groups_selected(g, &views, &count, err);
-	if (rc == 0)
-		rc = groups_read_all(g, views, count, needs_offsets, err);
+	rc = groups_read_selected(g, needs_offsets, &views, &count, err);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; i < count; i++) {

@@ -79,6 +79,8 @@ struct groups {
 	unsigned types; /* the groups it is about: bits 1 << enum group_type */
 	/* Brokers that fail are reported and skipped; `is_partial` is then set. */
 	bool allows_partial, is_partial;
+	bool has_searched;    /* for hidden topics */
+	bool is_visible_only; /* the groups may have offsets in topics that ACLs hide */
 	int exit_code;        /* under kavka's name, if the verb has failed for some */
 	int interrupted_code; /* the exit code if a signal has cut the output short; else 0 */
 	struct client_watcher watcher;
@@ -123,6 +125,12 @@ MUST_USE int groups_query(struct groups *g, struct group_query query, struct gro
 /* Describes the groups, if `with_offsets` with their partitions. Each has its own `error`. */
 MUST_USE int groups_read_all(struct groups *g, struct group_view *views, size_t count,
 			     bool with_offsets, struct err *err);
+/* Brokers silently omit a group's offsets in hidden topics. Warns of such topics and sets
+ * `is_visible_only`, once in a run. 0 or E_INTERRUPTED. */
+MUST_USE int groups_search_hidden(struct groups *g, struct err *err);
+/* groups_selected() and groups_read_all(), and with offsets that search beside them. */
+MUST_USE int groups_read_selected(struct groups *g, bool with_offsets, struct group_view **out,
+				  size_t *count, struct err *err);
 /* Visits the topics of the groups that were read with their offsets, and returns their number. */
 size_t groups_each_topic(struct groups *g, const struct group_view *views, size_t count,
 			 void (*visit)(struct client *, struct str));

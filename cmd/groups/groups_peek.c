@@ -119,6 +119,8 @@ static int peeking_read(struct peeking *k, struct err *err)
 	qsort(rows, view->partition_count, sizeof(*rows), row_order);
 	if (g->args->topics.count > 0)
 		rc = peeking_select(k, rows, err);
+	else
+		rc = groups_search_hidden(g, err);
 	return rc < 0 ? rc : groups_read_unread(g, &k->view, 1, &k->peek, err);
 }
 

@@ -63,7 +63,7 @@ void groups_print_list_table(struct arena *a, const struct group_view *groups, u
 void groups_print_table(struct arena *a, const struct group_view *groups, unsigned count,
 			enum groups_table which, bool shows_age);
 void groups_print_list_json(const struct group_view *groups, unsigned count);
-void groups_print_json(const struct group_view *g);
+void groups_print_json(const struct group_view *g, bool is_visible_only);
 /* The members that --age adds to a partition's object. */
 void groups_json_unread(struct json_out *j, const struct group_view *g,
 			const struct group_partition *p);

@@ -3,8 +3,10 @@
 
 #include "base/mem.h"
 #include "client/admin/admin.h"
+#include "cluster/hidden.h"
 #include "monitor/lag.h"
 #include "output/print.h"
+#include "pattern/filter.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -514,5 +516,67 @@ int groups_read_all(struct groups *g, struct group_view *views, size_t count, bo
 	for (size_t i = 0; rc == 0 && with_offsets && i < count; i++)
 		if (!views[i].error)
 			view_add_partitions(g, &views[i]);
+	return rc;
+}
+
+static bool topic_is_consumed(void *ctx UNUSED, struct str name)
+{
+	return !filter_is_reserved(name);
+}
+
+/* NULL if no search is due. */
+static struct call *search_start(struct groups *g, struct admin_batch *batch)
+{
+	return g->has_searched || g->policy.omits_advice ? NULL : hidden_search_start(batch);
+}
+
+static int search_finish(struct groups *g, struct admin_batch *batch, struct call *search,
+			 struct err *err)
+{
+	struct hidden_topics hidden = {.arena = g->arena, .matters = topic_is_consumed};
+	int rc;
+
+	if (!search)
+		return 0;
+	rc = hidden_search_finish(&hidden, batch, search, err);
+	g->has_searched = true;
+	g->is_visible_only = hidden_are_possible(&hidden);
+	if (hidden.count > 0)
+		output_note(g->run, "warning: leaving out any offsets in %s, which ACLs hide",
+			    hidden_text(&hidden));
+	else if (hidden_warning(&hidden))
+		output_note(g->run, "%s", hidden_warning(&hidden));
+	return rc;
+}
+
+int groups_search_hidden(struct groups *g, struct err *err)
+{
+	struct admin_batch batch;
+	int rc;
+
+	admin_batch_init(&batch, g->client, true);
+	rc = search_finish(g, &batch, search_start(g, &batch), err);
+	admin_batch_fini(&batch);
+	return rc;
+}
+
+int groups_read_selected(struct groups *g, bool with_offsets, struct group_view **out,
+			 size_t *count, struct err *err)
+{
+	struct admin_batch batch;
+	struct call *search;
+	bool has_result = false;
+	int rc;
+
+	admin_batch_init(&batch, g->client, true);
+	search = with_offsets ? search_start(g, &batch) : NULL;
+	rc = groups_selected(g, out, count, err);
+	if (rc == 0)
+		rc = groups_read_all(g, *out, *count, with_offsets, err);
+	for (size_t i = 0; rc == 0 && i < *count; i++)
+		has_result |= !(*out)[i].error;
+	if (has_result)
+		rc = search_finish(g, &batch, search, err);
+	admin_batch_fini(&batch);
 	return rc;
 }

@@ -831,6 +831,8 @@ int groups_reset(void *ctx, struct err *err)
 		rc = reset_read(g, views, count, err);
 	if (rc == 0)
 		rc = groups_check_reset_operands(g, views, count, err);
+	if (rc == 0 && count > 0 && !g->args->from_file && g->args->topics.count == 0)
+		rc = groups_search_hidden(g, err);
 	if (rc == 0)
 		rc = reset_run(g, views, count, &plan, err);
 	if (rc < 0 && plan.count > 0 && !g->policy.stops_at_failure) {

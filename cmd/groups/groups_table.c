@@ -102,7 +102,7 @@ void groups_json_unread(struct json_out *j, const struct group_view *g,
 	json_offset(j, "unreadTimestamp", t && t->timestamp >= 0 ? t->timestamp : OFFSET_UNKNOWN);
 }
 
-void groups_print_json(const struct group_view *g)
+void groups_print_json(const struct group_view *g, bool is_visible_only)
 {
 	struct json_out j = {0};
 
@@ -114,6 +114,8 @@ void groups_print_json(const struct group_view *g)
 	json_out_int(&j, "coordinator", g->coordinator_id);
 	json_epoch(&j, "groupEpoch", g->epoch);
 	json_epoch(&j, "assignmentEpoch", g->assignment_epoch);
+	if (is_visible_only)
+		json_out_bool(&j, "visibleOnly", true);
 	lag_sum_json(&j, group_lag(g));
 	if (g->unread_at_ms)
 		age_json(&j, group_age(g));

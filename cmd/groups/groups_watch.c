@@ -56,9 +56,7 @@ static int watch_read(struct watch *w, struct group_view **out, unsigned *out_co
 	int rc;
 
 	*out_count = 0;
-	rc = groups_selected(w->g, out, &count, err);
-	if (rc == 0)
-		rc = groups_read_all(w->g, *out, count, true, err);
+	rc = groups_read_selected(w->g, true, out, &count, err);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; i < count; i++) {
@@ -156,9 +154,9 @@ static void show_table(struct watch *w)
 	lag_sum_text(lag, sum, false);
 	localtime_r(&now, &parts);
 	strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &parts);
-	print_text("%s  %u group%s  lag %s  every %g s%s\n", when, w->count,
-		   w->count == 1 ? "" : "s", lag, (double)w->period_ms / 1000,
-		   w->on_screen ? "  Ctrl-C quits" : "");
+	print_text("%s  %u group%s  %slag %s  every %g s%s\n", when, w->count,
+		   w->count == 1 ? "" : "s", w->g->is_visible_only ? "visible " : "", lag,
+		   (double)w->period_ms / 1000, w->on_screen ? "  Ctrl-C quits" : "");
 	if (sum.removed > 0)
 		print_text("* includes %" PRId64 " records that were removed from the log\n",
 			   sum.removed);
@@ -199,6 +197,8 @@ static void show_json(struct watch *w)
 		json_out_int(&j, "timestamp", clock_wall_ms());
 		json_out_str(&j, "group", g->id);
 		json_out_str(&j, "state", g->state);
+		if (w->g->is_visible_only)
+			json_out_bool(&j, "visibleOnly", true);
 		lag_sum_json(&j, group_lag(g));
 		if (g->unread_at_ms)
 			age_json(&j, group_age(g));

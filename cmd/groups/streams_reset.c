@@ -12,6 +12,7 @@
 #include "client/admin/admin.h"
 #include "client/guard/guard.h"
 #include "client/partition_index.h"
+#include "cluster/hidden.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -180,13 +181,19 @@ static const char *topics_text(struct arena *a, const struct opt_list *list)
 	return arena_printf(a, "[%s]", names.text);
 }
 
-static int topics_require(const struct opt_list *list, const struct metadata_index *m,
-			  struct err *err)
+static int topics_require(struct groups *g, const struct opt_list *list,
+			  const struct metadata_index *m, struct err *err)
 {
+	struct hidden_topics absent = {.arena = g->arena};
+	int rc;
+
 	for (unsigned i = 0; i < list->count; i++)
 		if (!metadata_index_topic(m, str_of(list->items[i])))
-			return err_set(err, E_NOT_FOUND, "topic %s does not exist", list->items[i]);
-	return 0;
+			hidden_suspect(&absent, str_of(list->items[i]));
+	rc = hidden_refuse(&absent, g->client, err);
+	if (rc < 0 || absent.count == 0)
+		return rc;
+	return err_set(err, E_NOT_FOUND, "topic %.*s does not exist", STR(absent.names[0]));
 }
 
 /* Prints the topics of the list that do not exist. True if there are any. */
@@ -460,8 +467,8 @@ static int offsets_plan(struct groups *g, struct application_plan *plan,
 	}
 	/* Apache's tool skips a mistyped topic, and deletes the state that was built from it. */
 	if (!g->policy.skips_missing_topics &&
-	    (topics_require(&args->topics, &index, err) < 0 ||
-	     topics_require(&args->intermediate_topics, &index, err) < 0))
+	    (topics_require(g, &args->topics, &index, err) < 0 ||
+	     topics_require(g, &args->intermediate_topics, &index, err) < 0))
 		return err->code;
 	if (args->topics.count > 0)
 		output_say("Reset-offsets for input topics %s\n",

@@ -13,6 +13,7 @@ int checks_visibility(struct migrate *m, struct err *err)
 {
 	const struct spec_query query = {.sections = SPEC_TOPICS,
 					 .topic_pattern = m->selection.pattern,
+					 .awaits_topics = m->args->follow,
 					 .skips_topic_configs = true,
 					 .ignored = m->selection.excluded,
 					 .keeps_topic = topic_is_transferable};
@@ -22,6 +23,8 @@ int checks_visibility(struct migrate *m, struct err *err)
 	spec_init(&spec);
 	rc = spec_read(&spec, m->source.client, &query, err);
 	m->may_miss_topics = rc == 0 && !(spec.scopes[0].sections & SPEC_TOPICS);
+	if (rc == 0 && !m->may_miss_topics && !output_is_quiet())
+		spec_print_messages(m->run->name, &spec.notes);
 	spec_fini(&spec);
 	if (m->may_miss_topics)
 		print_error("%s: topics may be missing: the source's ACLs may hide some from this "

@@ -4,8 +4,11 @@
 #ifndef KAVKA_CMD_REASSIGN_LAYOUT_H
 #define KAVKA_CMD_REASSIGN_LAYOUT_H
 
+#include "cmd/cli/admin/topic_set.h"
 #include "cmd/reassign/planner.h"
 #include "cmd/reassign/reassign_int.h"
+
+#include "cluster/state.h"
 
 struct layout_broker {
 	int32_t id;
@@ -24,7 +27,8 @@ struct layout_partition {
 };
 
 struct layout {
-	struct metadata_index metadata;
+	struct topic_set topics; /* with the metadata of all */
+	struct cluster_state state;
 	struct reassignments current;
 	struct layout_broker *brokers; /* those that are alive or have replicas */
 	int32_t broker_count;
@@ -32,7 +36,6 @@ struct layout {
 	struct layout_partition *partitions;
 	struct planner_partition *planned;
 	size_t partition_count;
-	const char *unmatched; /* the first pattern that matches no topic, or NULL */
 };
 
 MUST_USE int layout_load(struct reassign *r, struct layout *out, struct err *err);

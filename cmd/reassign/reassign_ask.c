@@ -105,15 +105,13 @@ int ask_silent(struct reassign *r, struct ids brokers, struct ids *out, struct e
 
 int ask_current(struct reassign *r, struct reassignments *out, struct err *err)
 {
-	struct list_partition_reassignments_request *request =
-		WIRE_NEW(r->arena, list_partition_reassignments_request);
+	const struct call call = reassignments_call(r->arena);
 	struct list_partition_reassignments_response *response;
 	int rc;
 
-	request->topics_count = -1;
 	*out = (struct reassignments){.partitions.arena = r->arena};
-	rc = client_call(r->client, TO_CONTROLLER, API_LIST_PARTITION_REASSIGNMENTS, request,
-			 r->arena, (void **)&response, NULL, err);
+	rc = client_call(r->client, call.target, call.api_key, call.request, r->arena,
+			 (void **)&response, NULL, err);
 	if (rc < 0)
 		return rc;
 	*out = reassignments_of(r->arena, response);

@@ -163,7 +163,8 @@ static void spread_factors(struct spread *s)
 static struct str *spread_lowered(const struct spread *s, size_t *count)
 {
 	struct str *names = arena_array(
-		s->r->arena, (size_t)s->layout.metadata.response->topics_count + 1, sizeof(*names));
+		s->r->arena, (size_t)s->layout.topics.metadata.response->topics_count + 1,
+		sizeof(*names));
 
 	*count = 0;
 	for (size_t i = 0; i < s->layout.partition_count; i++) {
@@ -446,8 +447,8 @@ static void spread_print_changes(const struct spread *s)
 
 	for (size_t i = 0; i < r->plan.part_count; i++) {
 		const struct part *p = &r->plan.parts[i];
-		const struct metadata_response_partition *now =
-			metadata_index_partition(&s->layout.metadata, p->topic, p->partition);
+		const struct metadata_response_partition *now = metadata_index_partition(
+			&s->layout.topics.metadata, p->topic, p->partition);
 		struct ids replicas = {now->replica_nodes, now->replica_nodes_count};
 
 		if (ids_same(replicas, p->replicas))
@@ -511,7 +512,7 @@ static void spread_report_skipped(const struct spread *s)
  * made. Those that were there before have been moved or reported. */
 static int spread_report_arrived(const struct spread *s, struct err *err)
 {
-	const struct metadata_index *before = &s->layout.metadata;
+	const struct metadata_index *before = &s->layout.topics.metadata;
 	struct layout now;
 	int rc = layout_load(s->r, &now, err);
 
@@ -564,9 +565,12 @@ static int spread_prepare(struct spread *s, struct err *err)
 
 	if (rc == 0)
 		rc = layout_load(r, &s->layout, err);
+	/* Otherwise layout_dirs() finds them. */
+	if (rc == 0 && (!s->waits || s->layout.topics.unmatched))
+		rc = hidden_search(&s->layout.topics.hidden, r->client, err);
 	/* A mistyped pattern would look like a job that is done. */
-	if (rc == 0 && s->layout.unmatched)
-		rc = err_set(err, E_NOT_FOUND, "no topic matches '%s'", s->layout.unmatched);
+	if (rc == 0)
+		rc = topic_set_report(&s->layout.topics, true, err);
 	if (rc == 0 && s->waits && !s->args->dry_run)
 		rc = ongoing_check(r, &s->layout.current, err);
 	if (rc == 0 && s->waits)
@@ -611,7 +615,7 @@ int reassign_spread(struct reassign *r, struct err *err)
 		return rc;
 	if (!s.waits)
 		return reassign_execute(r, err);
-	rc = reassign_wait(r, &s.layout.metadata, err);
+	rc = reassign_wait(r, &s.layout.topics.metadata, err);
 	if (rc == 0 && !r->signal && (s.is_evacuation || r->args->brokers))
 		rc = spread_report_arrived(&s, err);
 	return rc;

@@ -88,8 +88,9 @@ static void draw_summary(struct screen *s, const struct view *v, int64_t now_ms)
 	if (now->damaged_count > 0)
 		put_text(s, &x, 0, alarm_style(1, TONE_RED), "  %s damaged", count);
 	figure_count(count, now->partition_count);
-	put_text(s, &x, 0, STYLE(TONE_PLAIN), "  %d topic%s  %s partition%s", now->topic_count,
-		 now->topic_count == 1 ? "" : "s", count, now->partition_count == 1 ? "" : "s");
+	put_text(s, &x, 0, STYLE(TONE_PLAIN), "  %d %stopic%s  %s partition%s", now->topic_count,
+		 now->is_visible_only ? "visible " : "", now->topic_count == 1 ? "" : "s", count,
+		 now->partition_count == 1 ? "" : "s");
 	len = (size_t)snprintf(right, sizeof(right), "%.*s  ", MIN((int)now->cluster_id.len, 64),
 			       now->cluster_id.data ? now->cluster_id.data : "");
 	event_time(now_ms, right + len);

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin/admin_group.h"
+#include "cluster/state.h"
 #include "monitor/age.h"
 #include "monitor/last_write.h"
 #include "output/escape.h"
@@ -31,7 +32,8 @@ struct activity {
 	struct last_write *writes;
 	struct reader **readers; /* sorted by group id */
 	struct topic_sizes *sizes;
-	bool has_all_groups;
+	bool has_all_groups;  /* that the principal may list */
+	bool is_visible_only; /* without Describe on the cluster, brokers omit other groups */
 	int64_t now_ms;
 };
 
@@ -41,12 +43,6 @@ static void activity_omit(struct activity *a, const char *what, const char *why)
 {
 	print_error("%s: %s: %s\n", a->t->run->name, what, why);
 	a->t->is_partial = true;
-}
-
-static void activity_omit_groups(struct activity *a, const char *why)
-{
-	activity_omit(a, "groups may be missing", why);
-	a->has_all_groups = false;
 }
 
 static void activity_add_reader(struct activity *a, const struct group_view *group)
@@ -67,34 +63,16 @@ static void activity_add_reader(struct activity *a, const struct group_view *gro
 
 static int activity_read_groups(struct activity *a, struct err *err)
 {
-	struct topics *t = a->t;
-	const struct group_query query = {
-		.types = GROUPS_ALL, .with_offsets = true, .fails_fast = true};
-	struct group_listing all;
-	size_t count = 0;
-	int rc = admin_groups_list(t->client, true, t->arena, &all, err);
+	struct cluster_state state = cluster_state_of(a->t->arena, a->t->metadata.response);
+	int rc = cluster_state_read(&state, a->t->client, STATE_GROUPS | STATE_MEMBERS, err);
 
-	for (size_t i = 0; i < all.count; i++)
-		if (group_view_reads_topics(&all.groups[i]))
-			all.groups[count++] = all.groups[i];
-	qsort(all.groups, count, sizeof(*all.groups), str_order);
-	if (rc == 0)
-		rc = admin_groups_read(t->client, &query, all.groups, count, t->arena, err);
 	if (rc < 0)
 		return rc;
-	a->has_all_groups = true;
-	for (size_t i = 0; i < all.failure_count; i++)
-		activity_omit_groups(a, err_message(&all.failures[i]));
-	if (admin_groups_offline_count(t->client) > 0)
-		activity_omit_groups(a, "a partition of " GROUP_OFFSETS_TOPIC " has no leader");
-	for (size_t i = count; i-- > 0;) {
-		const struct err *why = all.groups[i].error;
-
-		if (!why)
-			activity_add_reader(a, &all.groups[i]);
-		else if (why->kafka_error != KERR_GROUP_ID_NOT_FOUND)
-			activity_omit_groups(a, err_message(why));
-	}
+	a->has_all_groups = state.facts.groups.status == FACT_KNOWN;
+	if (!a->has_all_groups)
+		activity_omit(a, "groups may be missing", err_message(&state.facts.groups.why));
+	for (size_t i = state.group_count; i-- > 0;)
+		activity_add_reader(a, &state.groups[i]);
 	return 0;
 }
 
@@ -124,11 +102,12 @@ static int activity_read_sizes(struct activity *a, struct topic_sizes *sizes, st
 {
 	int rc = topics_sizes_read(a->t, sizes, err);
 
+	a->is_visible_only = rc < 0 && fact_status_of(err) == FACT_DENIED;
 	if (rc == 0)
 		a->sizes = sizes;
 	else if (rc == E_INTERRUPTED)
 		return rc;
-	else if (rc == E_UNSUPPORTED || err->kafka_error == KERR_CLUSTER_AUTHORIZATION_FAILED)
+	else if (fact_is_refusal(err))
 		output_note(a->t->run, "the sizes are unknown: %s", err_message(err));
 	else
 		activity_omit(a, "the sizes are unknown", err_message(err));
@@ -141,7 +120,6 @@ static int activity_read(struct activity *a, struct err *err)
 	struct topic_sizes *sizes = topics_sizes_start(t);
 
 	/* The leaders are looked up while the groups are read. */
-	client_want_topic(t->client, STR_LIT(GROUP_OFFSETS_TOPIC), false);
 	for (size_t i = 0; i < a->names->count; i++) {
 		client_want_topic(t->client, a->names->items[i], false);
 		a->writes[i] = (struct last_write){
@@ -203,6 +181,8 @@ static void activity_json(const struct activity *a, size_t index)
 	}
 	json_out_close(&j, ']');
 	json_out_bool(&j, "groupsComplete", a->has_all_groups);
+	if (a->is_visible_only)
+		json_out_bool(&j, "visibleOnly", true);
 	json_out_close(&j, '}');
 	print_byte('\n');
 }
@@ -240,9 +220,11 @@ static const char *activity_groups_text(const struct activity *a, const struct r
 	for (const struct reader *r = first; r; r = r->next)
 		if (r->group->member_count == 0)
 			name_list_add(&list, a->t->arena, r->group->id, "");
-	if (!first)
-		return a->has_all_groups ? "none" : "unknown";
-	return name_list_text(&list, a->t->arena);
+	if (first)
+		return name_list_text(&list, a->t->arena);
+	if (!a->has_all_groups)
+		return "unknown";
+	return a->is_visible_only ? "none visible" : "none";
 }
 
 /* An idle tiered topic has few local bytes or none, however much it holds. */
@@ -337,6 +319,20 @@ static void activity_report_emptied(const struct activity *a)
 			    t->run->name, name_list_text(&list, t->arena));
 }
 
+/* Kafka does not report when a topic was created. */
+static void activity_report_unwritten(const struct activity *a)
+{
+	struct topics *t = a->t;
+	struct name_list list = {0};
+
+	for (size_t i = 0; i < a->names->count; i++)
+		if (a->writes[i].status == LAST_WRITE_NEVER)
+			name_list_add(&list, t->arena, a->names->items[i], "");
+	if (list.count > 0)
+		output_note(t->run, "never written to, and possibly new: %s",
+			    name_list_text(&list, t->arena));
+}
+
 static void activity_print(struct activity *a)
 {
 	static const char *const titles[] = {"TOPIC", "LAST-WRITE (UTC)", ">IDLE", ">SIZE",
@@ -360,6 +356,8 @@ static void activity_print(struct activity *a)
 	}
 	if (a->t->format != OUTPUT_JSON && !is_plain)
 		grid_print(&grid);
+	if (is_plain)
+		activity_report_unwritten(a);
 	if (a->t->args->idle)
 		activity_report_emptied(a);
 	activity_report_unknown(a);

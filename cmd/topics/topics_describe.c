@@ -7,6 +7,7 @@
 #include "base/uuid.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_configs.h"
+#include "cluster/fact.h"
 #include "config/config.h"
 #include "output/print.h"
 
@@ -270,8 +271,7 @@ static int describe_configs(struct description *d, struct config_stream *configs
 static int describe_lacks_reassignments(struct description *d, const struct err *why,
 					struct err *err)
 {
-	if (why->code == E_UNSUPPORTED || why->kafka_error == KERR_UNSUPPORTED_VERSION ||
-	    why->kafka_error == KERR_CLUSTER_AUTHORIZATION_FAILED)
+	if (fact_is_refusal(why))
 		return 0;
 	if (d->t->policy.requires_complete_results || why->code == E_INTERRUPTED) {
 		*err = *why;

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "client/admin/admin.h"
+#include "cluster/hidden.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -532,6 +533,7 @@ static void hanging_print(const struct search *s)
 
 int producers_find_hanging(struct transactions *t, struct err *err)
 {
+	struct hidden_topics hidden = {.arena = t->arena};
 	struct search s = {.t = t};
 	int rc;
 
@@ -548,9 +550,13 @@ int producers_find_hanging(struct transactions *t, struct err *err)
 		rc = search_open(&s, err);
 	if (rc == 0 && s.open)
 		rc = search_coordinators(&s, err);
+	if (rc == 0 && !t->args->topic && !t->run->is_apache)
+		rc = hidden_search(&hidden, t->client, err);
 	if (rc < 0)
 		return rc;
 	hanging_print(&s);
+	if (hidden_warning(&hidden))
+		output_warn(t->run, "%s", hidden_warning(&hidden));
 	/* Partitions without a leader are sorted first. */
 	if (s.place_count > 0 && s.places[0].node < 0)
 		return err_set(err, E_UNREACHABLE,

@@ -138,7 +138,7 @@ static void apply_replicas(struct comparison *c, const struct cluster_topic *t,
 		const struct cluster_broker *broker =
 			cluster_state_broker(c->before, target.items[i]);
 
-		if (broker && !ids_have(state->replicas, broker->id))
+		if (broker && p->bytes > 0 && !ids_have(state->replicas, broker->id))
 			c->incoming_bytes[broker - c->before->brokers] += p->bytes;
 	}
 	*state = state_once_moved(c, state, target);

@@ -4,9 +4,8 @@
  *	proposal_add(&proposal, (struct proposed){PROPOSE_REPLICAS, topic, 0, .brokers = ids});
  *	rc = proposal_check(&proposal, client, &risks, err);
  *
- * A risk is reported only if the changes cause or worsen it, and only as far as the principal may
- * read the cluster. The number of round trips does not depend on the number of topics, partitions
- * or groups. Everything lives in the arena. */
+ * A risk is reported only if the changes cause or worsen it. The number of round trips does not
+ * depend on the number of topics, partitions or groups. Everything lives in the arena. */
 #ifndef KAVKA_CLUSTER_PROPOSAL_H
 #define KAVKA_CLUSTER_PROPOSAL_H
 
@@ -57,12 +56,13 @@ enum risk {
 	RISK_NO_SPARE,
 	RISK_RACK,
 	RISK_KEYS,
-	RISK_UNCHECKED, /* an outage hides part of the state */
+	RISK_UNCHECKED, /* a fact that the check needs is missing */
 	RISK_COUNT,
 };
 
 struct risks {
 	struct tally of[RISK_COUNT];
+	bool has_outage; /* RISK_UNCHECKED has a cause other than a refusal */
 };
 
 /* Ignores a config that cannot cause a risk. */

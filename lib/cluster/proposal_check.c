@@ -7,26 +7,17 @@
 #include "base/clock.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_group.h"
+#include "cluster/hidden.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
-
-/* Beyond enum cluster_state_part. */
-#define NEEDS_BOUNDS 0x100
 
 struct check {
 	struct arena *arena;
 	struct client *client;
 	struct cluster_state before, after; /* with the same topics and partitions */
-	struct tally *unchecked;
-};
-
-/* One ListOffsets lookup for each partition of some topics. */
-struct lookups {
-	struct position *positions;
-	struct cluster_partition **partitions;
-	size_t count;
+	struct risks *risks;
+	bool needs_sizes, needs_default_retention;
 };
 
 static unsigned change_needs(const struct proposed *change)
@@ -34,7 +25,7 @@ static unsigned change_needs(const struct proposed *change)
 	switch (change->kind) {
 	case PROPOSE_REPLICAS: return STATE_CONFIGS | STATE_PLACEMENT | STATE_SIZES;
 	case PROPOSE_PARTITION_COUNT:
-	case PROPOSE_DELETE_RECORDS: return NEEDS_BOUNDS;
+	case PROPOSE_DELETE_RECORDS: return STATE_OFFSETS;
 	case PROPOSE_UNCLEAN_ELECTION: return 0;
 	case PROPOSE_UNREGISTER:
 	case PROPOSE_STOP: return STATE_CONFIGS;
@@ -44,9 +35,9 @@ static unsigned change_needs(const struct proposed *change)
 	case TOPIC_MIN_ISR: return STATE_CONFIGS | STATE_PLACEMENT;
 	case TOPIC_RETENTION_MS:
 		if (str_is_null(change->value))
-			return STATE_CONFIGS | NEEDS_BOUNDS | STATE_DEFAULT_RETENTION;
-		return STATE_CONFIGS | NEEDS_BOUNDS;
-	default: return STATE_CONFIGS | NEEDS_BOUNDS | STATE_SIZES;
+			return STATE_CONFIGS | STATE_OFFSETS | STATE_DEFAULT_RETENTION;
+		return STATE_CONFIGS | STATE_OFFSETS;
+	default: return STATE_CONFIGS | STATE_OFFSETS | STATE_SIZES;
 	}
 }
 
@@ -61,88 +52,8 @@ static struct str *proposal_topics(const struct proposal *p, size_t *count)
 		if (str_is_null(names[i]))
 			return NULL;
 	}
-	qsort(names, p->count, sizeof(*names), str_order);
-	for (size_t i = 0; i < p->count; i++)
-		if (i == 0 || !str_eq(names[*count - 1], names[i]))
-			names[(*count)++] = names[i];
+	*count = names_sort_unique(names, p->count);
 	return names;
-}
-
-/* Passes on a timeout. Any other failure, such as a denial, only shortens the check. */
-static int outage_take(const struct err *failure, struct err *err)
-{
-	if (!failure || failure->code != E_TIMEOUT)
-		return 0;
-	*err = *failure;
-	return E_TIMEOUT;
-}
-
-/* ---- Offsets --------------------------------------------------------------------------------- */
-
-static struct lookups lookups_of(const struct cluster_state *s)
-{
-	size_t room = 1;
-
-	for (int32_t i = 0; i < s->topic_count; i++)
-		room += (size_t)s->topics[i].partition_count;
-	return (struct lookups){
-		.positions = arena_array(s->arena, room, sizeof(struct position)),
-		.partitions = arena_array(s->arena, room, sizeof(struct cluster_partition *)),
-	};
-}
-
-static void lookups_add(struct lookups *l, const struct cluster_topic *t, int64_t timestamp)
-{
-	for (int32_t i = 0; i < t->partition_count; i++) {
-		struct cluster_partition *p = &t->partitions[i];
-
-		if (partition_state_is_offline(&p->state))
-			continue;
-		l->partitions[l->count] = p;
-		l->positions[l->count++] = (struct position){.topic = t->name,
-							     .partition = p->index,
-							     .offset = timestamp,
-							     .leader_epoch = -1};
-	}
-}
-
-static int check_list_offsets(struct check *c, struct position *positions, size_t count,
-			      struct err *err)
-{
-	struct admin_batch batch;
-
-	if (count == 0)
-		return 0;
-	admin_batch_init(&batch, c->client, true);
-
-	int rc = admin_batch_offsets(&batch, positions, count, false, NULL, err);
-
-	admin_batch_fini(&batch);
-	for (size_t i = 0; rc == 0 && i < count; i++)
-		if (positions[i].error == KERR_BROKER_NOT_AVAILABLE)
-			rc = err_set(err, E_TIMEOUT, "the leader of %.*s-%d does not respond",
-				     STR(positions[i].topic), positions[i].partition);
-	return rc;
-}
-
-static int check_read_bounds(struct check *c, struct err *err)
-{
-	struct lookups l = lookups_of(&c->before);
-
-	for (int32_t i = 0; i < c->before.topic_count; i++)
-		lookups_add(&l, &c->before.topics[i], OFFSET_END);
-
-	struct position *starts = admin_log_bounds(c->arena, l.positions, l.count);
-	const struct position *ends = starts + l.count;
-	int rc = check_list_offsets(c, starts, 2 * l.count, err);
-
-	for (size_t i = 0; rc == 0 && i < l.count; i++) {
-		if (starts[i].offset < 0 || ends[i].offset < 0)
-			continue;
-		l.partitions[i]->start_offset = starts[i].offset;
-		l.partitions[i]->end_offset = ends[i].offset;
-	}
-	return rc;
 }
 
 /* ---- Retention ------------------------------------------------------------------------------- */
@@ -174,7 +85,9 @@ static void retention_apply_bytes(struct cluster_topic *t, int64_t limit_bytes)
  * Brokers delete whole segments, so some of those may remain for a while. */
 static int check_apply_retention(struct check *c, struct err *err)
 {
-	struct lookups l = lookups_of(&c->after);
+	struct position *lookups = arena_array(
+		c->arena, cluster_state_partition_count(&c->after) + 1, sizeof(*lookups));
+	size_t count = 0;
 	int64_t now_ms = clock_wall_ms();
 
 	for (int32_t i = 0; i < c->after.topic_count; i++) {
@@ -185,23 +98,30 @@ static int check_apply_retention(struct check *c, struct err *err)
 		bool lowers_bytes = limit_bytes < retention_limit(was, TOPIC_RETENTION_BYTES);
 		bool lowers_ms = limit_ms < retention_limit(was, TOPIC_RETENTION_MS);
 
+		c->needs_sizes |= lowers_bytes;
+		c->needs_default_retention |= was->configs[TOPIC_RETENTION_MS].value &&
+					      !t->configs[TOPIC_RETENTION_MS].value;
 		if (lowers_bytes)
 			retention_apply_bytes(t, limit_bytes);
 		if (lowers_ms && limit_ms < now_ms)
-			lookups_add(&l, t, now_ms - limit_ms);
-		for (int32_t n = 0; (lowers_bytes || lowers_ms) && n < t->partition_count; n++)
-			if (partition_state_is_offline(&t->partitions[n].state))
-				tally_add(c->unchecked, c->arena, "%.*s-%d has no leader",
-					  STR(t->name), t->partitions[n].index);
+			count += cluster_topic_positions(t, now_ms - limit_ms, lookups + count);
+		for (int32_t n = 0; (lowers_bytes || lowers_ms) && n < t->partition_count; n++) {
+			if (!partition_state_is_offline(&t->partitions[n].state))
+				continue;
+			c->risks->has_outage = true;
+			tally_add(&c->risks->of[RISK_UNCHECKED], c->arena, "%.*s-%d has no leader",
+				  STR(t->name), t->partitions[n].index);
+		}
 	}
 
-	int rc = check_list_offsets(c, l.positions, l.count, err);
+	int rc = cluster_state_list_offsets(&c->before, c->client, lookups, count, err);
 
-	for (size_t i = 0; rc == 0 && i < l.count; i++) {
-		struct cluster_partition *p = l.partitions[i];
-		int64_t offset = l.positions[i].offset;
+	for (size_t i = 0; i < count; i++) {
+		struct cluster_partition *p = cluster_topic_partition(
+			cluster_state_topic(&c->after, lookups[i].topic), lookups[i].partition);
+		int64_t offset = lookups[i].offset;
 
-		if (l.positions[i].error || p->end_offset < 0)
+		if (lookups[i].error || p->end_offset < 0)
 			continue;
 		/* Without an offset, every record is older. */
 		p->start_offset = MAX(p->start_offset, offset < 0 ? p->end_offset : offset);
@@ -224,8 +144,12 @@ static int64_t unread_count(const struct check *c, const struct cluster_topic *t
 			group ? group_view_offset(group, t->name, t->partitions[i].index) : NULL;
 		int64_t next_offset = t->partitions[i].start_offset;
 
-		if (commit && commit->error)
+		if (commit && commit->error) {
+			tally_add(&c->risks->of[RISK_UNCHECKED], c->arena,
+				  "group %.*s in %.*s-%d: %s", STR(group->id), STR(t->name),
+				  commit->partition, kafka_error_text(commit->error));
 			continue;
+		}
 		if (commit)
 			next_offset = MAX(next_offset, commit->offset);
 		count += MAX(after->partitions[i].start_offset - next_offset, (int64_t)0);
@@ -250,8 +174,6 @@ static void check_group(const struct check *c, const struct group_view *group, s
 
 static int check_unread(struct check *c, struct tally *unread, struct err *err)
 {
-	const struct group_query query = {.with_offsets = true, .fails_fast = true};
-	struct group_listing all;
 	bool deletes = false;
 	int rc = check_apply_retention(c, err);
 
@@ -259,34 +181,64 @@ static int check_unread(struct check *c, struct tally *unread, struct err *err)
 		deletes |= unread_count(c, &c->before.topics[i], NULL) > 0;
 	if (rc < 0 || !deletes)
 		return rc;
-	rc = admin_groups_list(c->client, true, c->arena, &all, err);
-	for (size_t i = 0; rc == 0 && i < all.failure_count; i++)
-		rc = outage_take(&all.failures[i], err);
-	if (rc < 0 || all.count == 0)
-		return rc;
-	qsort(all.groups, all.count, sizeof(*all.groups), str_order);
-	rc = admin_groups_read(c->client, &query, all.groups, all.count, c->arena, err);
-	for (size_t i = 0; rc == 0 && i < all.count; i++)
-		check_group(c, &all.groups[i], unread);
-	for (size_t i = 0; rc == 0 && i < all.count; i++)
-		rc = outage_take(all.groups[i].error, err);
+	rc = cluster_state_read(&c->before, c->client, STATE_GROUPS, err);
+	for (size_t i = 0; i < c->before.group_count; i++)
+		check_group(c, &c->before.groups[i], unread);
+	return rc;
+}
+
+/* ---- What could not be checked --------------------------------------------------------------- */
+
+/* A topic that has been deleted meanwhile is at no risk. */
+static void check_fact(struct check *c, const struct fact *fact, bool is_needed)
+{
+	if (!fact_is_missing(fact) || fact->why.kafka_error == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+		return;
+	if (!is_needed && fact->status != FACT_UNREACHABLE)
+		return;
+	c->risks->has_outage |= fact->status == FACT_UNREACHABLE;
+	tally_add(&c->risks->of[RISK_UNCHECKED], c->arena, "%s", err_message(&fact->why));
+}
+
+static int check_completeness(struct check *c, bool concerns_all, struct err *err)
+{
+	const struct cluster_state *s = &c->before;
+	struct hidden_topics hidden = {.arena = c->arena};
+	int rc = 0;
+
+	check_fact(c, &s->facts.configs, true);
+	check_fact(c, &s->facts.default_retention, c->needs_default_retention);
+	check_fact(c, &s->facts.sizes, c->needs_sizes);
+	check_fact(c, &s->facts.fenced, false); /* only Kafka 4.0 and later report them */
+	check_fact(c, &s->facts.moves, true);
+	check_fact(c, &s->facts.offsets, true);
+	check_fact(c, &s->facts.groups, true);
+	if (concerns_all && !s->has_outage)
+		rc = hidden_search(&hidden, c->client, err);
+	else
+		hidden_take(&hidden, s->metadata);
+	if (hidden.count > 0)
+		tally_add(&c->risks->of[RISK_UNCHECKED], c->arena, "not authorized to describe %s",
+			  hidden_text(&hidden));
+	check_fact(c, &hidden.search, true);
 	return rc;
 }
 
 int proposal_check(const struct proposal *p, struct client *client, struct risks *out,
 		   struct err *err)
 {
-	struct check c = {p->arena, client, .unchecked = &out->of[RISK_UNCHECKED]};
+	struct check c = {p->arena, client, .risks = out};
 	struct metadata_response *metadata;
-	struct err why = {0};
 	unsigned needs = 0;
 	size_t name_count;
 
 	*out = (struct risks){0};
 	if (p->count == 0)
 		return 0;
-	for (size_t i = 0; i < p->count; i++)
+	for (size_t i = 0; i < p->count; i++) {
 		needs |= change_needs(&p->changes[i]);
+		c.needs_sizes |= p->changes[i].kind == PROPOSE_REPLICAS;
+	}
 
 	const struct str *names = proposal_topics(p, &name_count);
 	int rc = admin_metadata(client, names, name_count, p->arena, &metadata, err);
@@ -294,15 +246,9 @@ int proposal_check(const struct proposal *p, struct client *client, struct risks
 	if (rc < 0)
 		return rc;
 	c.before = cluster_state_of(p->arena, metadata);
-	rc = cluster_state_read(&c.before, client, needs, &why);
-	if (rc == 0)
-		rc = outage_take(&c.before.outage, &why);
-	if (rc == 0 && (needs & NEEDS_BOUNDS))
-		rc = check_read_bounds(&c, &why);
+	rc = cluster_state_read(&c.before, client, needs, err);
 	c.after = proposal_compare(p, &c.before, out);
-	if (rc == 0 && (needs & NEEDS_BOUNDS))
-		rc = check_unread(&c, &out->of[RISK_UNREAD], &why);
-	if (rc == E_TIMEOUT)
-		tally_add(c.unchecked, p->arena, "%s", err_message(&why));
-	return rc == E_INTERRUPTED ? err_set(err, rc, "%s", err_text(rc)) : 0;
+	if (rc == 0 && (needs & STATE_OFFSETS) && !c.before.has_outage)
+		rc = check_unread(&c, &out->of[RISK_UNREAD], err);
+	return rc < 0 ? rc : check_completeness(&c, !names, err);
 }

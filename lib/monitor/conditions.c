@@ -5,6 +5,7 @@
 #include "base/say.h"
 #include "client/admin/admin.h"
 #include "client/admin/topics.h"
+#include "cluster/state.h"
 #include "monitor/quorum_faults.h"
 #include "monitor/safe_stop.h"
 #include "monitor/snapshot.h"
@@ -15,26 +16,13 @@
 /* How long a broker may look for the controller before it answers that there is none. */
 #define CONTROLLER_MS 2000
 
-/* Sorts the names and removes repetitions. Returns how many are left. */
-static size_t names_distinct(struct str *names, size_t count)
-{
-	size_t kept = 0;
-
-	if (count > 1)
-		qsort(names, count, sizeof(*names), str_order);
-	for (size_t i = 0; i < count; i++)
-		if (kept == 0 || !str_eq(names[kept - 1], names[i]))
-			names[kept++] = names[i];
-	return kept;
-}
-
 void conditions_init(struct conditions *all, struct client *client, struct str *topics,
 		     size_t topic_count)
 {
 	*all = (struct conditions){
 		.poller = {.client = client, .next_id = -1},
 		.topics = topics,
-		.topic_count = names_distinct(topics, topic_count),
+		.topic_count = names_sort_unique(topics, topic_count),
 	};
 	arena_init(&all->poller.arena);
 }

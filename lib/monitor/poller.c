@@ -6,6 +6,7 @@
 #include "client/admin/rights.h"
 #include "client/offsets.h"
 #include "client/positions.h"
+#include "cluster/hidden.h"
 #include "monitor/damage.h"
 
 /* Beyond request.timeout.ms: so that a silent connection is closed first. */
@@ -29,9 +30,7 @@ bool poller_is_fatal(const struct err *err)
 	if (err->code != E_KAFKA)
 		return err->code == E_AUTH || err->code == E_UNSUPPORTED ||
 		       err->code == E_INTERRUPTED;
-	return err->kafka_error == KERR_TOPIC_AUTHORIZATION_FAILED ||
-	       err->kafka_error == KERR_GROUP_AUTHORIZATION_FAILED ||
-	       err->kafka_error == KERR_CLUSTER_AUTHORIZATION_FAILED ||
+	return fact_status_of(err) == FACT_DENIED ||
 	       err->kafka_error == KERR_INVALID_TOPIC_EXCEPTION ||
 	       err->kafka_error == KERR_INVALID_GROUP_ID;
 }
@@ -163,16 +162,10 @@ static int32_t view_next_broker(const struct view *view)
 int poller_view(struct poller *p, const struct str *topics, size_t count, struct view *out,
 		struct err *err)
 {
-	struct metadata_request *request = WIRE_NEW(&p->arena, metadata_request);
 	struct call call;
 	int rc;
 
-	request->allow_auto_topic_creation = false;
-	request->topics = WIRE_ARRAY(&p->arena, metadata_request_topic, count);
-	request->topics_count = topics ? (int32_t)count : -1;
-	for (int32_t i = 0; i < request->topics_count; i++)
-		request->topics[i].name = topics[i];
-	*out = (struct view){.request = request};
+	*out = (struct view){.request = admin_metadata_request(&p->arena, topics, count)};
 	call = view_call(out, p->next_id);
 	rc = poller_call(p, &call, &out->metadata, err);
 	if (rc < 0 && p->next_id >= 0 && !poller_is_fatal(err) && poller_left_ms(p) > 0) {
@@ -268,82 +261,57 @@ int poller_confirm(struct poller *p, struct view *view, struct err *err)
 
 /* ---- Hidden topics ------------------------------------------------------------------------ */
 
-struct name {
-	struct map_node node;
-};
-
-/* The distinct topics in the brokers' log directories. */
-struct stored_topics {
-	struct arena *arena;
-	struct map names;
-};
-
-static void stored_add(struct stored_topics *stored, struct str topic)
-{
-	if (map_get(&stored->names, topic.data, topic.len))
-		return;
-	topic = str_dup(stored->arena, topic);
-	map_put(&stored->names, arena_zalloc(stored->arena, sizeof(struct name)), topic.data,
-		topic.len);
-}
-
 static int stored_take(struct poller *p, void *ctx, const struct call *call, struct err *err)
 {
-	const struct describe_log_dirs_response *r = call->response;
+	struct hidden_topics *hidden = ctx;
+	const struct describe_log_dirs_response *dirs = fact_response(&hidden->search, call);
 
-	/* Before version 3, a denial is an empty list. */
-	if (r->error_code == KERR_CLUSTER_AUTHORIZATION_FAILED ||
-	    (!r->error_code && r->results_count == 0))
+	if (hidden->search.status == FACT_DENIED)
 		return poller_denied(p, ACL_CLUSTER, STR_NULL, err);
-	if (r->error_code)
-		return admin_error(err, r->error_code, STR_NULL, "log directories of broker %d",
-				   call->node_id);
-	for (int32_t i = 0; i < r->results_count; i++)
-		for (int32_t t = 0; t < r->results[i].topics_count; t++)
-			stored_add(ctx, r->results[i].topics[t].name);
-	return 0;
+	if (dirs)
+		hidden_suspect_stored(hidden, dirs);
+	return fact_error(&hidden->search, err);
 }
 
 /* DescribeLogDirs names topics whatever their ACLs. Those whose replicas are all offline escape it,
  * so the principal must also be allowed to describe an arbitrary name. */
 int poller_sees_all_topics(struct poller *p, const struct view *view, struct err *err)
 {
-	size_t call_count = (size_t)view->metadata->brokers_count, count = 0;
+	size_t call_count = (size_t)view->metadata->brokers_count;
 	struct call *calls = arena_array(&p->arena, call_count + 1, sizeof(*calls));
-	struct stored_topics stored = {.arena = &p->arena};
-	const struct name *name;
-	struct str *topics;
-	struct view all;
+	struct hidden_topics hidden = {.arena = &p->arena};
+	const struct metadata_response *response;
 	int rc;
 
 	for (size_t i = 0; i < call_count; i++)
 		calls[i] = admin_log_dirs_call(view->metadata->brokers[i].node_id);
-	map_init(&stored.names);
-	stored_add(&stored, STR_LIT(PROBE_TOPIC));
-	rc = poller_each(p, calls, call_count, stored_take, &stored, err);
-	topics = arena_array(&p->arena, stored.names.count, sizeof(*topics));
-	MAP_FOREACH (&stored.names, name, struct name, node)
-		topics[count++] = (struct str){name->node.key, name->node.key_len};
-	map_fini(&stored.names);
-	if (rc == 0)
-		rc = poller_view(p, topics, count, &all, err);
-	for (int32_t i = 0; rc == 0 && i < all.metadata->topics_count; i++) {
-		const struct metadata_response_topic *t = &all.metadata->topics[i];
-		struct str needed = str_is(t->name, PROBE_TOPIC) ? STR_LIT("*") : t->name;
+	hidden_suspect(&hidden, STR_LIT(PROBE_TOPIC));
+	rc = poller_each(p, calls, call_count, stored_take, &hidden, err);
+	if (rc < 0)
+		return rc;
 
-		if (t->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
-			rc = poller_denied(p, ACL_TOPIC, needed, err);
-	}
-	return rc;
+	struct call call = hidden_confirm_call(&hidden);
+
+	rc = poller_call(p, &call, &response, err);
+	if (rc != 0)
+		return rc;
+	hidden_take(&hidden, response);
+	for (size_t i = 0; i < hidden.count; i++)
+		if (str_is(hidden.names[i], PROBE_TOPIC))
+			return poller_denied(p, ACL_TOPIC, STR_LIT("*"), err);
+	return hidden.count > 0 ? poller_denied(p, ACL_TOPIC, hidden.names[0], err) : 0;
 }
 
 /* ---- Damage ------------------------------------------------------------------------------- */
 
-static int damage_take(struct poller *p UNUSED, void *ctx, const struct call *call,
-		       struct err *err UNUSED)
+static int damage_take(struct poller *p UNUSED, void *ctx, const struct call *call, struct err *err)
 {
-	damage_report_add(ctx, call->target.node_id, call->response);
-	return 0;
+	struct fact fact = {0};
+	const struct describe_log_dirs_response *dirs = fact_response(&fact, call);
+
+	if (dirs)
+		damage_report_add(ctx, call->target.node_id, dirs);
+	return fact.status == FACT_UNREACHABLE ? fact_error(&fact, err) : 0;
 }
 
 int poller_check_damage(struct poller *p, const struct view *view, struct err *err)

@@ -67,9 +67,9 @@ static void text_head(struct top_model *m)
 	event_time(m->is_unreachable ? clock_wall_ms() : now->wall_ms, time);
 	figure_rate(rate, now->rate, false);
 	lag_sum_text(lag, now->lag, true);
-	print_text("%s  cluster %.*s: %d of %d brokers up, %d topics, %" PRId64 " partitions, ",
+	print_text("%s  cluster %.*s: %d of %d brokers up, %d %stopics, %" PRId64 " partitions, ",
 		   time, STR(now->cluster_id), now->up_count, now->broker_count, now->topic_count,
-		   now->partition_count);
+		   now->is_visible_only ? "visible " : "", now->partition_count);
 	print_text("%s%" PRId64 " under-replicated%s, ",
 		   now->under_replicated_count ? tone_on(TONE_YELLOW) : "",
 		   now->under_replicated_count, now->under_replicated_count ? tone_off() : "");
@@ -329,6 +329,13 @@ void report_json(struct top_model *m, const struct report_options *options)
 		json_known(&j, "quorumLeader", now->quorum_leader);
 		json_out_str(&j, "quorumFault", now->quorum_fault);
 		json_quorum(&j, now);
+		json_out_text(&j, "quorumStatus", fact_status_name(now->quorum_status));
+		json_out_text(&j, "logDirsStatus", fact_status_name(now->log_dirs_status));
+		json_out_text(
+			&j, "groupsStatus",
+			fact_status_name(now->has_all_groups ? FACT_KNOWN : FACT_UNREACHABLE));
+		if (now->is_visible_only)
+			json_out_bool(&j, "visibleOnly", true);
 		json_rate(&j, "messagesPerSecond", now->rate);
 		lag_sum_json(&j, now->lag);
 		json_out_int(&j, "underReplicated", now->under_replicated_count);

@@ -1,8 +1,9 @@
+#define SAY_PLACE "monitor"
 #include "monitor/safe_stop.h"
 
 #include "base/clock.h"
+#include "base/say.h"
 #include "base/text_list.h"
-#include "client/admin/admin.h"
 #include "client/admin/admin_log_dirs.h"
 #include "cluster/proposal.h"
 #include "monitor/quorum_faults.h"
@@ -108,6 +109,21 @@ static bool quorum_has_node(const struct describe_quorum_response_partition_data
 	return false;
 }
 
+static int state_take(struct poller *p UNUSED, void *state, const struct call *call,
+		      struct err *err)
+{
+	return cluster_state_take(state, call, err);
+}
+
+static int read_parts(struct poller *p, struct cluster_state *state, unsigned parts,
+		      struct err *err)
+{
+	struct call *calls;
+	size_t count = cluster_state_calls(state, parts, &calls);
+
+	return poller_each(p, calls, count, state_take, state, err);
+}
+
 /* A mistyped id would always be safe to stop. `q` is NULL with ZooKeeper. */
 static int check_known(struct poller *p, struct cluster_state *state,
 		       const struct describe_quorum_response_partition_data *q, int32_t id,
@@ -116,15 +132,12 @@ static int check_known(struct poller *p, struct cluster_state *state,
 	if (cluster_state_broker(state, id) || (q && quorum_has_node(q, id)))
 		return 0;
 
-	struct call call = cluster_state_fenced_call(state);
-	const struct describe_cluster_response *response;
-	int rc = poller_call(p, &call, &response, err);
+	int rc = read_parts(p, state, STATE_FENCED, err);
 
 	if (rc == E_UNSUPPORTED)
 		return err_set(err, E_NOT_FOUND, "node %d does not exist or is not running", id);
 	if (rc < 0)
 		return rc;
-	cluster_state_add_fenced(state, response);
 	if (!cluster_state_broker(state, id))
 		return err_set(err, E_NOT_FOUND, "node %d does not exist", id);
 	return 0;
@@ -132,18 +145,10 @@ static int check_known(struct poller *p, struct cluster_state *state,
 
 static int read_min_isr(struct poller *p, struct cluster_state *state, struct err *err)
 {
-	struct call call = cluster_state_configs_call(state);
-	const struct describe_configs_response *r;
-	int rc = poller_call(p, &call, &r, err);
+	int rc = read_parts(p, state, STATE_CONFIGS, err);
 
 	if (rc < 0)
 		return rc;
-	for (int32_t i = 0; i < r->results_count; i++)
-		if (r->results[i].error_code)
-			return admin_error(err, r->results[i].error_code, STR_NULL,
-					   "DescribeConfigs on topic %.*s",
-					   STR(r->results[i].resource_name));
-	cluster_state_add_configs(state, r);
 	for (int32_t i = 0; i < state->topic_count; i++)
 		if (cluster_topic_number(&state->topics[i], TOPIC_MIN_ISR) < 0)
 			return err_set(err, E_UNSUPPORTED,
@@ -154,28 +159,24 @@ static int read_min_isr(struct poller *p, struct cluster_state *state, struct er
 
 static int read_moves(struct poller *p, struct cluster_state *state, struct err *err)
 {
-	struct call call = reassignments_call(&p->arena);
-	const struct list_partition_reassignments_response *r;
-	int rc = poller_call(p, &call, &r, err);
+	int rc = read_parts(p, state, STATE_MOVES, err);
 
 	if (rc == E_UNSUPPORTED)
 		return err_set(err, E_AGAIN, "replicas are out of sync, and may be moving");
-	if (rc < 0)
-		return rc;
-	if (r->error_code)
-		return admin_error(err, r->error_code, STR_NULL, "ListPartitionReassignments");
-	cluster_state_add_moves(state, r);
-	return 0;
+	return rc;
 }
 
 /* A replica on a full disk stays in the ISR until the next write, so it counts as stopped. */
-static int disks_take(struct poller *p, void *ctx, const struct call *call, struct err *err UNUSED)
+static int disks_take(struct poller *p, void *ctx, const struct call *call, struct err *err)
 {
-	const struct describe_log_dirs_response *r = call->response;
+	struct fact fact = {0};
+	const struct describe_log_dirs_response *r = fact_response(&fact, call);
 	struct full_disks *full = ctx;
 	int32_t id = call->target.node_id;
 	struct proposed stop = {PROPOSE_STOP, .brokers = ids_dup(&p->arena, (struct ids){&id, 1})};
 
+	if (!r)
+		return fact_error(&fact, err);
 	for (int32_t i = 0; i < r->results_count; i++) {
 		const struct describe_log_dirs_response_result *dir = &r->results[i];
 
@@ -206,7 +207,12 @@ static int read_disks(struct poller *p, const struct metadata_response *m, struc
 
 	int rc = poller_each(p, calls, count, disks_take, full, err);
 
-	return rc == E_UNSUPPORTED ? 0 : rc;
+	if (rc == 0 || !fact_is_refusal(err))
+		return rc;
+	if (!p->has_warned_of_disks)
+		say_warn("not checking for full disks: %s", err_message(err));
+	p->has_warned_of_disks = true;
+	return 0;
 }
 
 int safe_stop_check(struct poller *p, struct view *view, struct ids nodes, struct err *err)

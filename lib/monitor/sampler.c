@@ -1,5 +1,6 @@
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cluster/state.h"
 #include "monitor/quorum_faults.h"
 #include "monitor/sampler_int.h"
 
@@ -132,6 +133,7 @@ static void sampler_ask_quorum(struct sampler *s)
 	struct ask *ask = sampler_ask(s, s->preferred_id, API_DESCRIBE_QUORUM,
 				      quorum_request(&s->arena), quorum_answer);
 
+	s->quorum = (struct fact){0};
 	/* On a connection of its own: it may hang while there is no leader. */
 	ask->call.is_group = true;
 	ask_allow(ask, SAMPLER_QUORUM_MS);
@@ -140,12 +142,10 @@ static void sampler_ask_quorum(struct sampler *s)
 
 static void sampler_ask_metadata(struct sampler *s, int32_t node_id)
 {
-	struct metadata_request *request = WIRE_NEW(&s->arena, metadata_request);
-	struct ask *ask = sampler_ask(s, node_id, API_METADATA, request, metadata_answer);
+	const struct call call = metadata_call(&s->arena, NULL, 0);
+	struct ask *ask = sampler_ask(s, node_id, call.api_key, call.request, metadata_answer);
 
-	request->topics_count = -1;
-	request->allow_auto_topic_creation = false;
-	ask->call.version_min = 4;
+	ask->call.version_min = call.version_min;
 	ask->call.no_retry = node_id >= 0;
 	ask_allow(ask, MIN(s->node_ms, SAMPLER_METADATA_MS));
 	ask->call.timeout_ms += MAX(s->node_ms - SAMPLER_METADATA_MS, (int64_t)0); /* for a retry */
@@ -165,6 +165,7 @@ void sampler_start(struct sampler *s, struct snapshot *into)
 	s->is_failed = false;
 	s->fenced_count = s->voter_count = 0;
 	s->group_count = 0;
+	s->hidden = (struct hidden_topics){.arena = &s->arena};
 	into->at_us = clock_mono_us();
 	into->wall_ms = clock_wall_ms();
 	into->has_all_groups = true;
@@ -174,20 +175,21 @@ void sampler_start(struct sampler *s, struct snapshot *into)
 		return; /* the rest follows when somebody has answered */
 	if (!s->lacks_cluster)
 		sampler_ask_cluster(s);
-	if (!s->lacks_quorum)
+	if (s->quorum.status != FACT_UNSUPPORTED)
 		sampler_ask_quorum(s);
 }
 
 static void cluster_answer(struct sampler *s, struct ask *ask)
 {
-	const struct describe_cluster_response *r = ask->call.response;
+	struct fact fact = {0};
+	const struct describe_cluster_response *r = fact_response(&fact, &ask->call);
 	struct arena *a = &s->into->arena;
 	struct top_broker *fenced;
 
 	/* Before version 2 it tells no more than Metadata. */
-	if (ask->call.rc == E_UNSUPPORTED || (ask->call.rc == 0 && ask->call.version < 2))
+	if (fact.status == FACT_UNSUPPORTED || (r && ask->call.version < 2))
 		s->lacks_cluster = true;
-	if (ask->call.rc < 0 || r->error_code)
+	if (!r)
 		return;
 	fenced = arena_array(a, (size_t)r->brokers_count + 1, sizeof(*fenced));
 	for (int32_t i = 0; i < r->brokers_count; i++) {
@@ -251,19 +253,19 @@ static void quorum_answer(struct sampler *s, struct ask *ask)
 	const struct describe_quorum_response_partition_data *p;
 	int32_t *voters;
 
-	if (ask->call.rc == E_UNSUPPORTED)
-		s->lacks_quorum = true;
 	/* An Apache broker does not answer at all while there is no leader. */
 	if (ask->call.rc == E_TIMEOUT)
 		s->into->quorum_fault = STR_LIT("no controller responds");
 	else if (ask->call.rc == 0 && r->error_code == KERR_REQUEST_TIMED_OUT)
 		s->into->quorum_fault = str_dup(&s->into->arena, r->error_message);
-	if (ask->call.rc < 0 || r->error_code || r->topics_count != 1 ||
-	    r->topics[0].partitions_count != 1)
+	if (!fact_response(&s->quorum, &ask->call))
 		return;
+	if (r->topics_count != 1 || r->topics[0].partitions_count != 1 ||
+	    r->topics[0].partitions[0].error_code) {
+		s->quorum.status = FACT_UNREACHABLE;
+		return;
+	}
 	p = &r->topics[0].partitions[0];
-	if (p->error_code)
-		return;
 	s->into->quorum_leader = p->leader_id;
 	quorum_judge(s, p);
 	quorum_take(s->into, p);
@@ -351,10 +353,11 @@ static void metadata_take(struct snapshot *into, const struct metadata_response 
 
 static void moves_answer(struct sampler *s, struct ask *ask)
 {
-	const struct list_partition_reassignments_response *r = ask->call.response;
+	struct fact fact = {0};
+	const struct list_partition_reassignments_response *r = fact_response(&fact, &ask->call);
 	struct snapshot *into = s->into;
 
-	into->lacks_moves = ask->call.rc < 0 || r->error_code;
+	into->lacks_moves = !r;
 	if (into->lacks_moves)
 		return;
 
@@ -411,6 +414,8 @@ static void metadata_answer(struct sampler *s, struct ask *ask)
 		sampler_ask_quorum(s);
 	}
 	sampler_ask_access(s);
+	if (s->is_slow && s->log_dirs.status != FACT_UNSUPPORTED)
+		s->log_dirs = (struct fact){0};
 	for (int32_t i = 0; i < s->into->broker_count; i++) {
 		int32_t id = s->into->brokers[i].id;
 
@@ -419,7 +424,7 @@ static void metadata_answer(struct sampler *s, struct ask *ask)
 		sampler_ask_groups(s, id);
 		if (s->is_slow)
 			sampler_ask_offsets(s, id, true);
-		if (s->is_slow && !s->lacks_log_dirs)
+		if (s->is_slow && s->log_dirs.status != FACT_UNSUPPORTED)
 			sampler_ask_log_dirs(s, id);
 	}
 	sampler_ask_min_isr(s,
@@ -461,6 +466,33 @@ static void sampler_take_brokers(struct sampler *s)
 	}
 }
 
+static void hidden_answer(struct sampler *s, struct ask *ask)
+{
+	hidden_take(&s->hidden, fact_response(&s->hidden.search, &ask->call));
+	if (!fact_is_missing(&s->hidden.search))
+		s->hidden_at_us = s->hidden.count > 0 ? s->into->at_us : 0;
+}
+
+/* A stored topic that the metadata lacks is hidden, or was just created or deleted. Returns whether
+ * a request is needed to tell. */
+static bool sampler_confirm_hidden(struct sampler *s)
+{
+	if (s->hidden.count == 0) {
+		if (s->is_slow && s->log_dirs.status == FACT_KNOWN)
+			s->hidden_at_us = 0;
+		return false;
+	}
+	if (s->hidden_at_us && (s->into->at_us - s->hidden_at_us) / 1000 < SAMPLER_HIDDEN_MS)
+		return false;
+
+	const struct call call = hidden_confirm_call(&s->hidden);
+	struct ask *ask = sampler_ask(s, -1, call.api_key, call.request, hidden_answer);
+
+	ask->call.version_min = call.version_min;
+	sampler_send(s, ask);
+	return true;
+}
+
 void sampler_check_done(struct sampler *s)
 {
 	if (!list_empty(&s->asks) || !list_empty(&s->readers))
@@ -470,10 +502,15 @@ void sampler_check_done(struct sampler *s)
 		return;
 	}
 	if (!s->has_rechecked_ends) {
+		bool is_confirming = sampler_confirm_hidden(s);
+
 		s->has_rechecked_ends = true;
-		if (sampler_recheck_ends(s))
+		if (sampler_recheck_ends(s) || is_confirming)
 			return;
 	}
+	s->into->quorum_status = s->quorum.status;
+	s->into->log_dirs_status = s->log_dirs.status;
+	s->into->is_visible_only = s->hidden_at_us || s->log_dirs.status == FACT_DENIED;
 	sampler_take_brokers(s);
 	sampler_take_groups(s);
 	sampler_take_ages(s);

@@ -21,6 +21,7 @@
 #define KAVKA_MONITOR_SAMPLER_H
 
 #include "client/client.h"
+#include "cluster/hidden.h"
 #include "monitor/snapshot.h"
 
 /* How long a broker may take, in addition to the measured round trips. One that was silent the last
@@ -32,6 +33,8 @@
 /* DescribeQuorum is passed on to the leader of the quorum, which may be gone. */
 #define SAMPLER_QUORUM_MS 1000
 #define SAMPLER_SLOW_MS 5000
+/* Brokers log each denial, so hidden topics are confirmed only this often. */
+#define SAMPLER_HIDDEN_MS 600000
 
 struct sampler {
 	struct client *client;
@@ -48,7 +51,10 @@ struct sampler {
 	struct snapshot *into;
 	struct list_node asks, readers; /* that are on their way */
 	bool is_running, was_reached, is_slow, is_failed, has_rechecked_ends;
-	bool lacks_cluster, lacks_quorum, lacks_detail, lacks_log_dirs;
+	bool lacks_cluster, lacks_detail;
+	struct fact quorum, log_dirs; /* as of their last requests */
+	struct hidden_topics hidden;  /* the suspects of this sample */
+	int64_t hidden_at_us;         /* when a suspect was last confirmed; 0: none is */
 	int64_t slow_at_us;
 	/* Who is asked for metadata first: the leader of the quorum, if it is a broker. One that is
 	 * cut off from the others would tell of a cluster of the past. -1: any. */

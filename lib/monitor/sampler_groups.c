@@ -140,9 +140,9 @@ static void groups_answer(struct sampler *s, struct ask *ask)
 
 void sampler_ask_groups(struct sampler *s, int32_t node_id)
 {
-	struct list_groups_request *request = WIRE_NEW(&s->arena, list_groups_request);
+	const struct call call = admin_groups_list_call(node_id);
 
-	sampler_send(s, sampler_ask(s, node_id, API_LIST_GROUPS, request, groups_answer));
+	sampler_send(s, sampler_ask(s, node_id, call.api_key, call.request, groups_answer));
 }
 
 void sampler_stop_groups(struct sampler *s)

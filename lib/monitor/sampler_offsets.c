@@ -98,6 +98,8 @@ static void log_dir_topic(struct sampler *s, struct top_broker *b,
 {
 	const struct top_topic *t = snapshot_topic(s->into, from->name);
 
+	if (!t)
+		hidden_suspect(&s->hidden, from->name);
 	for (int32_t i = 0; i < from->partitions_count; i++) {
 		struct top_partition *p =
 			t ? topic_partition(t, from->partitions[i].partition_index) : NULL;
@@ -123,14 +125,11 @@ static void log_dir_topic(struct sampler *s, struct top_broker *b,
 
 static void log_dirs_answer(struct sampler *s, struct ask *ask)
 {
-	const struct describe_log_dirs_response *r = ask->call.response;
+	const struct describe_log_dirs_response *r = fact_response(&s->log_dirs, &ask->call);
 	struct top_broker *b = snapshot_broker(s->into, ask->node_id);
 	bool has_failed_dir = false;
 
-	if (ask->call.rc == E_UNSUPPORTED)
-		s->lacks_log_dirs = true;
-	/* Not allowed: an error, or (before version 3) no directory at all. */
-	if (ask->call.rc < 0 || r->error_code || r->results_count == 0 || !b)
+	if (!r || r->results_count == 0 || !b)
 		return;
 	b->log_bytes = 0;
 	b->has_log_dirs = true;
@@ -168,15 +167,10 @@ static void min_isr_answer(struct sampler *s, struct ask *ask)
 	for (int32_t i = 0; ask->call.rc == 0 && i < r->results_count; i++) {
 		const struct describe_configs_response_result *from = &r->results[i];
 		struct top_topic *t = snapshot_topic(s->into, from->resource_name);
+		struct str value = admin_configs_value(from, STR_LIT(MIN_ISR_CONFIG));
 
-		for (int32_t n = 0; t && n < from->configs_count; n++) {
-			const struct describe_configs_response_resource_result *c =
-				&from->configs[n];
-
-			if (str_is(c->name, MIN_ISR_CONFIG) && !str_is_null(c->value))
-				t->min_isr = (int32_t)strtol(str_dup(&s->arena, c->value).data,
-							     NULL, 10);
-		}
+		if (t && !str_is_null(value))
+			t->min_isr = (int32_t)strtol(str_dup(&s->arena, value).data, NULL, 10);
 	}
 }
 

@@ -16,6 +16,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/uuid.h"
+#include "cluster/fact.h"
 #include "cluster/partition_state.h"
 #include "monitor/age.h"
 #include "monitor/commit_rate.h"
@@ -148,6 +149,8 @@ struct snapshot {
 	struct str quorum_fault; /* what is wrong with the metadata quorum; null: nothing known */
 	bool has_all_groups;     /* each broker told its groups */
 	bool lacks_moves;        /* the controller did not list them; they are carried over */
+	bool is_visible_only;    /* ACLs hide topics, or deny the search for such */
+	enum fact_status quorum_status, log_dirs_status;
 	struct top_broker *brokers;
 	int32_t broker_count;
 	struct top_topic *topics;

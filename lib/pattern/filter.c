@@ -98,18 +98,18 @@ static bool item_is_among(struct str item, const struct str *names, size_t count
 	return is_found;
 }
 
-static const char *quote_names(struct arena *arena, const char *text, bool quotes_all,
-			       const struct str *topics, size_t topic_count)
+const char *filter_quote(struct arena *arena, const char *text, enum topic_purpose purpose,
+			 const struct str *topics, size_t topic_count)
 {
 	char *quoted = arena_zalloc(arena, 2 * strlen(text) + 1), *to = quoted;
 
 	while (*text) {
 		struct str item = {text, strcspn(text, ",")};
-		bool is_name = item_is_name(item);
+		bool is_name = purpose != PURPOSE_READ && item_is_name(item);
 
 		for (size_t i = 0; i < item.len; i++) {
 			if (is_name && text[i] == '.' &&
-			    (quotes_all || period_is_separator(item, i) ||
+			    (purpose == PURPOSE_DESTROY || period_is_separator(item, i) ||
 			     item_is_among(item, topics, topic_count)))
 				*to++ = '\\';
 			*to++ = text[i];
@@ -121,15 +121,67 @@ static const char *quote_names(struct arena *arena, const char *text, bool quote
 	return quoted;
 }
 
-const char *filter_quote_names(struct arena *arena, const char *text, const struct str *topics,
-			       size_t topic_count)
+size_t filter_item_len(const char *list, char separator)
 {
-	return quote_names(arena, text, false, topics, topic_count);
+	size_t len = 0;
+
+	for (int depth = 0; list[len] && (list[len] != separator || depth > 0); len++) {
+		if (strchr("([{", list[len]))
+			depth++;
+		else if (strchr(")]}", list[len]))
+			depth--;
+	}
+	return len;
 }
 
-const char *filter_quote_all_names(struct arena *arena, const char *text)
+bool filter_matches_any(const char *text, const struct str *names, size_t count)
 {
-	return quote_names(arena, text, true, NULL, 0);
+	struct filter *filter = filter_new(text, NULL);
+	bool matches = false;
+
+	for (size_t i = 0; filter && i < count && !matches; i++)
+		matches = filter_matches(filter, names[i]);
+	filter_free(filter);
+	return matches;
+}
+
+bool filter_is_name(const char *text)
+{
+	while (*text && (*text == '.' || strchr(name_bytes, *text)))
+		text++;
+	return *text == '\0';
+}
+
+/* The name that an item spells, such as "a.b" or "a\.\."; NULL for a pattern, such as "a..". */
+static const char *item_name(struct str item, struct arena *arena)
+{
+	char *name = arena_zalloc(arena, item.len + 1), *to = name;
+
+	for (size_t i = 0; i < item.len; i++) {
+		if (item.data[i] == '\\' && i + 1 < item.len && item.data[i + 1] == '.')
+			i++;
+		else if (item.data[i] == '.' && !period_is_separator(item, i))
+			return NULL;
+		*to++ = item.data[i];
+	}
+	return *name && filter_is_name(name) ? name : NULL;
+}
+
+size_t filter_unmatched_names(const struct filter *f, const struct str *topics, size_t topic_count,
+			      struct arena *arena, struct str **out)
+{
+	size_t count = 0;
+
+	*out = arena_array(arena, strlen(f->pattern) / 2 + 1, sizeof(**out));
+	for (const char *rest = f->pattern; *rest; rest += strspn(rest, "|")) {
+		struct str item = str_dup(arena, (struct str){rest, filter_item_len(rest, '|')});
+		const char *name = item_name(item, arena);
+
+		if (name && !filter_matches_any(item.data, topics, topic_count))
+			(*out)[count++] = str_of(name);
+		rest += item.len;
+	}
+	return count;
 }
 
 bool filter_lists_name(const char *text, struct str name)

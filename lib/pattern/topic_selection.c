@@ -7,13 +7,14 @@ int topic_selection_init(struct topic_selection *s, const char *included, const 
 {
 	*s = (struct topic_selection){.arena = arena, .text = included, .excluded_text = excluded};
 	if (included) {
-		s->pattern = filter_quote_names(arena, included, NULL, 0);
+		s->pattern = filter_quote(arena, included, PURPOSE_CHANGE, NULL, 0);
 		s->included = filter_new(s->pattern, err);
 		if (!s->included)
 			return err_add(err, E_USAGE, "--topic");
 	}
 	if (excluded) {
-		s->excluded = filter_new(filter_quote_names(arena, excluded, NULL, 0), err);
+		s->excluded =
+			filter_new(filter_quote(arena, excluded, PURPOSE_CHANGE, NULL, 0), err);
 		if (!s->excluded)
 			return err_add(err, E_USAGE, "--exclude-topic");
 	}
@@ -33,39 +34,14 @@ bool topic_selection_has(const struct topic_selection *s, struct str name)
 	return !s->included || filter_matches(s->included, name);
 }
 
-/* A comma within brackets, as in "pay-(eu,us)", does not end an item. */
-static size_t item_len(const char *list)
-{
-	size_t len = 0;
-
-	for (int depth = 0; list[len] && (list[len] != ',' || depth > 0); len++) {
-		if (strchr("([{", list[len]))
-			depth++;
-		else if (strchr(")]}", list[len]))
-			depth--;
-	}
-	return len;
-}
-
-static bool item_matches(const char *item, const struct str *names, size_t count)
-{
-	struct filter *filter = filter_new(item, NULL);
-	bool matches = false;
-
-	for (size_t i = 0; filter && i < count && !matches; i++)
-		matches = filter_matches(filter, names[i]);
-	filter_free(filter);
-	return matches;
-}
-
 /* Returns the item as a regular expression. */
 static const char *item_resolve(struct topic_selection *s, const char *item,
 				const struct str *names, size_t count)
 {
-	const char *quoted = filter_quote_names(s->arena, item, names, count);
+	const char *quoted = filter_quote(s->arena, item, PURPOSE_CHANGE, names, count);
 	const char *pattern = s->is_broad ? item : quoted;
 
-	if (!*item || item_matches(pattern, names, count))
+	if (!*item || filter_matches_any(pattern, names, count))
 		return pattern;
 	s->unmatched[s->unmatched_count++] = item;
 	return quoted;
@@ -86,8 +62,8 @@ static bool filter_replace(struct filter **filter, const char *pattern)
 void topic_selection_resolve(struct topic_selection *s, const struct str *names, size_t count)
 {
 	if (s->excluded)
-		filter_replace(&s->excluded,
-			       filter_quote_names(s->arena, s->excluded_text, names, count));
+		filter_replace(&s->excluded, filter_quote(s->arena, s->excluded_text,
+							  PURPOSE_CHANGE, names, count));
 	if (!s->text)
 		return;
 
@@ -99,7 +75,7 @@ void topic_selection_resolve(struct topic_selection *s, const struct str *names,
 	for (const char *rest = s->text; *rest;) {
 		rest += strspn(rest, " \t\n");
 
-		struct str item = str_dup(s->arena, (struct str){rest, item_len(rest)});
+		struct str item = str_dup(s->arena, (struct str){rest, filter_item_len(rest, ',')});
 		struct str resolved = str_of(item_resolve(s, item.data, names, count));
 
 		memcpy(pattern + pos, resolved.data, resolved.len);

@@ -382,7 +382,8 @@ static bool pattern_names(const char *pattern, struct str topic, const char *quo
 static bool diff_is_named(const struct diff *d, struct str topic)
 {
 	struct arena *arena = &d->plan->arena;
-	const char *quoted = filter_quote_all_names(arena, str_dup(arena, topic).data);
+	const char *quoted =
+		filter_quote(arena, str_dup(arena, topic).data, PURPOSE_DESTROY, NULL, 0);
 
 	for (size_t i = 0; i < d->wanted->scope_count; i++)
 		if (pattern_names(d->wanted->scopes[i].topic_pattern, topic, quoted))
@@ -616,7 +617,8 @@ static struct filter *diff_filter(const struct diff *d, const char *pattern)
 	if (!pattern)
 		return NULL;
 	if (d->options->prunes)
-		return filter_new(filter_quote_all_names(&d->plan->arena, pattern), NULL);
+		return filter_new(filter_quote(&d->plan->arena, pattern, PURPOSE_DESTROY, NULL, 0),
+				  NULL);
 	return filter_new(spec_quote_names(&d->plan->present, d->wanted, pattern, &d->plan->arena),
 			  NULL);
 }

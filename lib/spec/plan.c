@@ -56,7 +56,7 @@ static int plan_read_section(struct planner *p, enum spec_section section, size_
 	}
 	if (rc == E_KAFKA && err->kafka_error == KERR_SECURITY_DISABLED)
 		plan_lacks_authorizer(p);
-	else if (!reader_is_refused(err) || listed_count > 0 || p->options->prunes)
+	else if (!fact_is_refusal(err) || listed_count > 0 || p->options->prunes)
 		return rc;
 	*err = (struct err){0};
 	return 0;

@@ -2,12 +2,17 @@
 #include "spec/reader.h"
 
 #include "client/admin/acls.h"
-#include "client/admin/admin.h"
-#include "client/admin/rights.h"
+#include "cluster/hidden.h"
 #include "pattern/filter.h"
 
-/* A topic name that only a wildcard ACL matches. */
-#define READ_PROBE_TOPIC "_kavka-visibility-check"
+#include <stdlib.h>
+
+/* The topics that a spec should have. */
+struct scope {
+	struct spec *spec;
+	const struct spec_query *query;
+	const struct filter *filter; /* NULL: all */
+};
 
 /* Pruning with a section that may lack entries would delete them. */
 static void read_mark_partial(struct spec *spec, enum spec_section section, unsigned *complete,
@@ -17,93 +22,114 @@ static void read_mark_partial(struct spec *spec, enum spec_section section, unsi
 	spec_message_add(&spec->notes, &spec->arena, (struct spec_place){0}, "%s", why);
 }
 
-/* A prefix counts if the filter has both it and a longer name. */
-static bool read_is_ignored(struct spec *spec, const struct spec_query *query,
-			    const struct acl *acl)
+static bool scope_lacks(const struct scope *s, struct str name)
 {
-	const struct filter *ignored = query->ignored;
-	const char *longer;
+	return !spec_topic_name_fault(name) && !filter_is_internal(name) &&
+	       !spec_find_topic(s->spec, name) && (!s->filter || filter_matches(s->filter, name));
+}
 
-	if (query->keeps_topic && acl->pattern_type == ACL_LITERAL &&
-	    !query->keeps_topic(query->ctx, acl->name))
-		return true;
-	if (!ignored || !filter_matches(ignored, acl->name))
+static bool scope_ignores(const struct scope *s, struct str name)
+{
+	return s->query->ignored && filter_matches(s->query->ignored, name);
+}
+
+static bool scope_misses_topic(void *ctx, struct str name)
+{
+	const struct scope *s = ctx;
+
+	return scope_lacks(s, name) && !scope_ignores(s, name) &&
+	       (!s->query->keeps_topic || s->query->keeps_topic(s->query->ctx, name));
+}
+
+/* A prefix is ignored only if a longer name is too. */
+static bool scope_misses_acl(struct scope *s, const struct acl *acl)
+{
+	if (acl->resource_type != ACL_TOPIC)
 		return false;
-	longer = arena_printf(&spec->arena, "%.*s" READ_PROBE_TOPIC, STR(acl->name));
-	return acl->pattern_type != ACL_PREFIXED || filter_matches(ignored, str_of(longer));
+	if (acl->pattern_type != ACL_PREFIXED)
+		return scope_misses_topic(s, acl->name);
+
+	const char *longer =
+		arena_printf(&s->spec->arena, "%.*s" HIDDEN_PROBE_TOPIC, STR(acl->name));
+
+	return scope_lacks(s, acl->name) &&
+	       !(scope_ignores(s, acl->name) && scope_ignores(s, str_of(longer)));
 }
 
-/* Gives the names that a hidden topic could have: those in topic ACLs, and without a filter any
- * other. */
-static size_t read_suspects(struct spec *spec, const struct filter *filter,
-			    const struct spec_query *query, struct str **out)
-{
-	struct str *names = arena_array(&spec->arena, spec->acl_count + 1, sizeof(*names));
-	size_t count = 0;
-
-	if (!filter)
-		names[count++] = STR_LIT(READ_PROBE_TOPIC);
-	for (size_t i = 0; i < spec->acl_count; i++) {
-		const struct acl *acl = &spec->acls[i].acl;
-
-		if (acl->resource_type == ACL_TOPIC && !spec_topic_name_fault(acl->name) &&
-		    !filter_is_internal(acl->name) && !spec_find_topic(spec, acl->name) &&
-		    (count == 0 || !str_eq(names[count - 1], acl->name)) &&
-		    (!filter || filter_matches(filter, acl->name)) &&
-		    !read_is_ignored(spec, query, acl))
-			names[count++] = acl->name;
-	}
-	*out = names;
-	return count;
-}
-
-/* Metadata omits the topics that the principal may not describe, but denies a request for one by
- * name. For pruning, any denial counts, since a prefix or a missing grant can hide topics within
- * the pattern without matching it; so do unreadable ACLs, which leave no names to probe. */
-static int read_check_visibility(struct reader *r, const struct filter *filter,
-				 const struct spec_query *query, unsigned *complete,
+/* The suspects are the names in ACLs, and without a filter any other. A prefix or a missing grant
+ * can hide topics within a pattern without matching it. So for pruning, any denial counts, as do
+ * unreadable ACLs; otherwise, only a topic that is known to exist. */
+static int read_check_visibility(struct reader *r, struct scope scope, unsigned *complete,
 				 struct err *err)
 {
 	struct spec *spec = r->into;
-	struct metadata_response *response = NULL;
+	struct hidden_topics denied = {.arena = &spec->arena};
+	struct hidden_topics stored = {&spec->arena, .matters = scope_misses_topic, .ctx = &scope};
 	struct err why = {0};
-	bool is_blind = spec->acl_count == 0 && reader_acls(r, &ACL_FILTER_ALL, &why) < 0 &&
-			why.code != E_UNSUPPORTED && why.kafka_error != KERR_SECURITY_DISABLED;
-	bool may_hide = query->is_for_pruning && is_blind;
-	struct str *names;
-	size_t count = read_suspects(spec, query->is_for_pruning ? NULL : filter, query, &names);
+	bool has_acls = spec->acl_count > 0 || reader_acls(r, &ACL_FILTER_ALL, &why) == 0;
+	bool is_blind =
+		!has_acls && why.code != E_UNSUPPORTED && why.kafka_error != KERR_SECURITY_DISABLED;
 	int rc;
 
 	if (why.code == E_INTERRUPTED)
 		return err_sys(err, why.code, "reading ACLs");
-	if (count == 0)
-		return 0;
-	rc = admin_metadata(r->client, names, count, &spec->arena, &response, err);
-	for (int32_t i = 0; rc == 0 && i < response->topics_count; i++)
-		may_hide |= response->topics[i].error_code == KERR_TOPIC_AUTHORIZATION_FAILED;
-	if (may_hide)
+	if (scope.query->is_for_pruning)
+		scope.filter = NULL;
+	if (!scope.filter)
+		hidden_suspect(&denied, STR_LIT(HIDDEN_PROBE_TOPIC));
+	for (size_t i = 0; i < spec->acl_count; i++)
+		if (scope_misses_acl(&scope, &spec->acls[i].acl))
+			hidden_suspect(&denied, spec->acls[i].acl.name);
+	rc = hidden_confirm(&denied, r->client, err);
+	if (denied.count > 0 || (scope.query->is_for_pruning && is_blind))
 		read_mark_partial(spec, SPEC_TOPICS, complete,
 				  "topics may be missing: ACLs may hide some from this principal");
+	else if (rc == 0 && scope.filter && has_acls)
+		rc = hidden_search(&stored, r->client, err);
+
+	const char *warning = hidden_warning(&stored);
+
+	if (stored.count > 0)
+		read_mark_partial(spec, SPEC_TOPICS, complete, warning);
+	else if (warning)
+		spec_message_add(&spec->notes, &spec->arena, (struct spec_place){0}, "%s", warning);
 	return rc;
 }
 
 /* A hidden topic that is requested by name must not be mistaken for a nonexistent one. */
+static int read_check_names(struct reader *r, const struct scope *scope, struct err *err)
+{
+	struct spec *spec = r->into;
+	struct hidden_topics denied = {.arena = &spec->arena};
+	size_t count;
+	struct str *names = spec_topic_names(spec, NULL, &count), *absent;
+	size_t absent_count =
+		filter_unmatched_names(scope->filter, names, count, &spec->arena, &absent);
+	bool can_continue = filter_matches_any(scope->query->topic_pattern, names, count) ||
+			    (scope->query->awaits_topics && !filter_literal(scope->filter));
+	int rc;
+
+	free(names);
+	for (size_t i = 0; i < absent_count; i++)
+		hidden_suspect(&denied, absent[i]);
+	rc = hidden_confirm(&denied, r->client, err);
+	if (denied.count == 0)
+		return rc;
+	spec_message_add(&spec->notes, &spec->arena, (struct spec_place){0},
+			 "not authorized to describe %s", hidden_text(&denied));
+	return can_continue ? 0 : hidden_refuse(&denied, r->client, err);
+}
+
 static int read_check_topics(struct reader *r, const struct spec_query *query, unsigned *complete,
 			     struct err *err)
 {
 	struct filter *filter =
 		query->topic_pattern ? filter_new(query->topic_pattern, NULL) : NULL;
-	const char *name = filter ? filter_literal(filter) : NULL;
-	struct rights rights;
-	int rc = 0;
+	const struct scope scope = {r->into, query, filter};
+	int rc = filter ? read_check_names(r, &scope, err) : 0;
 
-	if (!name) {
-		rc = read_check_visibility(r, filter, query, complete, err);
-	} else if (!spec_find_topic(r->into, str_of(name))) {
-		rights_init(&rights, &r->into->arena);
-		rights_need(&rights, ACL_TOPIC, str_of(name), ACL_DESCRIBE);
-		rc = rights_check(&rights, r->client, err);
-	}
+	if (rc == 0 && !(filter && filter_literal(filter)))
+		rc = read_check_visibility(r, scope, complete, err);
 	filter_free(filter);
 	return rc;
 }
@@ -122,7 +148,7 @@ static int read_section(struct reader *r, const struct spec_query *query, enum s
 		rc = section == SPEC_QUOTAS ? reader_quotas(r, err) : reader_brokers(r, err);
 	if (rc == 0)
 		return 0;
-	if ((query->skips_unreadable && reader_is_refused(err)) ||
+	if ((query->skips_unreadable && fact_is_refusal(err)) ||
 	    (query->skips_unsupported && rc == E_UNSUPPORTED))
 		spec_message_add(&spec->notes, &spec->arena, (struct spec_place){0}, "left out: %s",
 				 err_message(err));

@@ -5,28 +5,13 @@
 #include "client/admin/admin.h"
 #include "client/admin/admin_configs.h"
 #include "client/admin/rights.h"
-#include "cluster/partition_state.h"
+#include "cluster/state.h"
 #include "pattern/filter.h"
-
-#define METADATA_VERSION_MIN 4 /* has AllowAutoTopicCreation */
 
 static void reader_send_ahead(struct reader *r, struct call call)
 {
 	assert(r->prefetched_count < ARRAY_LEN(r->prefetched));
 	r->prefetched[r->prefetched_count++] = admin_batch_add(r->batch, call);
-}
-
-/* A `topic_count` of -1 requests all topics. */
-static struct call reader_metadata_call(struct reader *r, struct str name, int32_t topic_count)
-{
-	struct metadata_request *request = WIRE_NEW(&r->into->arena, metadata_request);
-
-	request->allow_auto_topic_creation = false;
-	request->topics = WIRE_ARRAY(&r->into->arena, metadata_request_topic, 1);
-	request->topics->name = name;
-	request->topics_count = topic_count;
-	return (struct call){
-		.api_key = API_METADATA, .request = request, .version_min = METADATA_VERSION_MIN};
 }
 
 static struct call reader_acls_call(struct reader *r, const struct acl *filter)
@@ -54,7 +39,7 @@ void reader_prefetch(struct reader *r, struct admin_batch *batch, unsigned secti
 	if (sections & SPEC_QUOTAS)
 		reader_send_ahead(r, reader_quotas_call(r));
 	if (sections & SPEC_TOPICS) {
-		reader_send_ahead(r, reader_metadata_call(r, STR_NULL, -1));
+		reader_send_ahead(r, metadata_call(&r->into->arena, NULL, 0));
 		reader_send_ahead(r, reassignments_call(&r->into->arena));
 	}
 }
@@ -108,12 +93,6 @@ static int reader_cluster_error(struct reader *r, int code, struct str message,
 	return admin_error(err, code, message, "%s", doing);
 }
 
-bool reader_is_refused(const struct err *err)
-{
-	return err->code == E_UNSUPPORTED ||
-	       (err->code == E_KAFKA && err->kafka_error == KERR_CLUSTER_AUTHORIZATION_FAILED);
-}
-
 static void reader_add_missing(struct reader *r, int32_t id)
 {
 	for (size_t i = 0; i < r->missing_count; i++)
@@ -165,12 +144,17 @@ static int reader_take_topics(struct reader *r, const struct metadata_response *
 static void reader_subtract_reassignments(struct reader *r, const struct metadata_response *m)
 {
 	struct call call = reassignments_call(&r->into->arena);
-	struct err ignored = {0};
-	int rc = reader_call(r, &call, &ignored);
-	struct reassignments moves =
-		reassignments_of(&r->into->arena, rc == 0 ? call.response : NULL);
+	struct fact fact = {0};
 
-	r->misses_controller = rc == E_TIMEOUT;
+	call.rc = reader_call(r, &call, &call.err);
+
+	struct reassignments moves = reassignments_of(&r->into->arena, fact_response(&fact, &call));
+
+	r->misses_controller = call.rc == E_TIMEOUT;
+	if (fact_is_missing(&fact) && !r->misses_controller && reassignments_are_possible(m))
+		spec_message_add(&r->into->notes, &r->into->arena, (struct spec_place){0},
+				 "a reassignment may inflate a replication factor: %s",
+				 err_message(&fact.why));
 	for (int32_t i = 0; i < m->topics_count; i++) {
 		struct spec_topic *topic = spec_find_topic(r->into, m->topics[i].name);
 		int32_t factor = topic_intended_factor(&m->topics[i], &moves);
@@ -181,14 +165,14 @@ static void reader_subtract_reassignments(struct reader *r, const struct metadat
 	call_fini(&call);
 }
 
-static int reader_metadata(struct reader *r, struct str name, int32_t topic_count, struct err *err)
+static int reader_metadata(struct reader *r, const struct str *names, size_t count, struct err *err)
 {
-	struct call call = reader_metadata_call(r, name, topic_count);
+	struct call call = metadata_call(&r->into->arena, names, count);
 	int rc = reader_call(r, &call, err);
 
 	if (rc == 0)
 		rc = reader_take_topics(r, call.response, err);
-	if (rc == 0 && topic_count < 0 && r->into->topic_count > 0)
+	if (rc == 0 && !names && r->into->topic_count > 0)
 		reader_subtract_reassignments(r, call.response);
 	call_fini(&call);
 	return rc;
@@ -196,12 +180,14 @@ static int reader_metadata(struct reader *r, struct str name, int32_t topic_coun
 
 int reader_broker_ids(struct reader *r, struct err *err)
 {
-	return r->broker_ids ? 0 : reader_metadata(r, STR_NULL, 0, err);
+	return r->broker_ids ? 0 : reader_metadata(r, &STR_LIT(""), 0, err);
 }
 
 int reader_topics(struct reader *r, struct str name, struct err *err)
 {
-	return reader_metadata(r, name, str_is_null(name) ? -1 : 1, err);
+	if (str_is_null(name))
+		return reader_metadata(r, NULL, 0, err);
+	return reader_metadata(r, &name, 1, err);
 }
 
 /* ---- Configs --------------------------------------------------------------------------------- */

@@ -4,6 +4,7 @@
 #define KAVKA_SPEC_READER_H
 
 #include "client/admin/admin_batch.h"
+#include "cluster/fact.h"
 #include "spec/spec_int.h"
 
 struct reader {
@@ -46,8 +47,5 @@ MUST_USE int reader_broker(struct reader *r, int32_t id, struct err *err);
 MUST_USE int reader_brokers(struct reader *r, struct err *err);
 /* Gives every config of a live broker, in the spec's arena, except the sensitive ones. */
 MUST_USE int reader_broker_catalog(struct reader *r, struct spec_configs *out, struct err *err);
-
-/* Whether the error is a missing ACL, or an API that the cluster lacks. */
-bool reader_is_refused(const struct err *err);
 
 #endif

@@ -110,7 +110,7 @@ const char *spec_quote_names(const struct spec *spec, const struct spec *other, 
 	size_t count;
 	struct str *names = spec_topic_names(spec, other, &count);
 
-	pattern = filter_quote_names(arena, pattern, names, count);
+	pattern = filter_quote(arena, pattern, PURPOSE_CHANGE, names, count);
 	free(names);
 	return pattern;
 }

@@ -144,7 +144,7 @@ MUST_USE int spec_sections_parse(const char *text, unsigned *sections, struct er
 /* Gives an array of the topic names in both specs, including those in ACLs and those that
  * spec_select() has dropped. `other` may be NULL. */
 struct str *spec_topic_names(const struct spec *spec, const struct spec *other, size_t *count);
-/* filter_quote_names() with those names. */
+/* filter_quote() for a change, with those names. */
 const char *spec_quote_names(const struct spec *spec, const struct spec *other, const char *pattern,
 			     struct arena *arena);
 
@@ -179,6 +179,7 @@ struct spec_query {
 	/* The topics count as partial unless hidden ones are ruled out, not only if there is a sign
 	 * of one. */
 	bool is_for_pruning;
+	bool awaits_topics; /* a list of only denied names is no error */
 	bool skips_topic_configs;
 	bool fails_fast; /* unavailable brokers are left out, as in client/admin/admin_batch.h */
 	const struct filter *ignored;         /* topics that may well be hidden; may be NULL */

@@ -41,7 +41,9 @@ int risks_warn(const struct run *run, struct client *client, const struct propos
 		if (!text)
 			continue;
 
-		bool will_ask = confirm_is_possible() && guard_add_warning(client);
+		/* A missing permission would otherwise cause a question at every change. */
+		bool is_routine = risk == RISK_UNCHECKED && !risks.has_outage;
+		bool will_ask = !is_routine && confirm_is_possible() && guard_add_warning(client);
 
 		if (will_ask || !output_is_quiet())
 			print_error("%s: warning: %s\n", run->name, text);

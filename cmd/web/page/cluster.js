@@ -36,9 +36,10 @@ function health() {
 		sentence(silent, "is", "are", "not responding");
 
 	if (cluster.brokers.length === 0) return ["", "No metadata yet."];
-	if (cluster.quorumLeader === null)
+	if (cluster.quorumLeader === null && !["denied", "unsupported"].includes(cluster.quorumStatus))
 		return ["bad", `${missing}The controller quorum has no leader: metadata cannot change.`];
 
+	const scope = cluster.visibleOnly ? "visible " : "";
 	const offline = unavailable(dead);
 	const faults = [
 		offline > 0 && `${some(offline, "partition")} cannot be read or written.`,
@@ -55,10 +56,10 @@ function health() {
 			"warn",
 			(missing || "Some partitions are under-replicated. ") +
 				(cluster.underMinIsr === null
-					? "All partitions can be read; min.insync.replicas is unknown."
-					: "All partitions can be read and written."),
+					? `All ${scope}partitions can be read; min.insync.replicas is unknown.`
+					: `All ${scope}partitions can be read and written.`),
 		];
-	return ["good", "All brokers are up, and all replicas are in sync."];
+	return ["good", `All brokers are up, and all ${scope}replicas are in sync.`];
 }
 
 function figure(label) {

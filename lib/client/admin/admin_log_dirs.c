@@ -33,17 +33,23 @@ admin_log_dirs_request(struct arena *arena, const struct position *partitions, s
 	return request;
 }
 
+int admin_log_dirs_error_code(const struct call *call)
+{
+	const struct describe_log_dirs_response *response = call->response;
+
+	/* Before version 3, a denial is an empty list. */
+	if (call->version < 3 && response->results_count == 0)
+		return KERR_CLUSTER_AUTHORIZATION_FAILED;
+	return response->error_code;
+}
+
 int admin_log_dirs_await(struct admin_batch *b, struct call *call, struct err *err)
 {
 	int code, rc = admin_batch_await(b, call, err);
-	const struct describe_log_dirs_response *response = call->response;
 
 	if (rc < 0)
 		return rc;
-	code = response->error_code;
-	/* Before version 3, a denial is an empty list. */
-	if (call->version < 3 && response->results_count == 0)
-		code = KERR_CLUSTER_AUTHORIZATION_FAILED;
+	code = admin_log_dirs_error_code(call);
 	if (code == KERR_NONE)
 		return 0;
 	return admin_error(err, code, STR_NULL, "broker %d", call->target.node_id);

@@ -13,6 +13,8 @@ struct call admin_log_dirs_call(int32_t broker_id);
 const struct describe_log_dirs_request *
 admin_log_dirs_request(struct arena *arena, const struct position *partitions, size_t count);
 
+/* Of a call that has a response: why the broker has refused it, or KERR_NONE. */
+int admin_log_dirs_error_code(const struct call *call);
 /* As admin_batch_await(), and E_KAFKA if the broker has refused the request. A directory's own
  * error is in the response. */
 MUST_USE int admin_log_dirs_await(struct admin_batch *b, struct call *call, struct err *err);

@@ -8,6 +8,8 @@
 #define admin_batch_fini fake_admin_batch_fini
 #define admin_batch_offsets fake_admin_batch_offsets
 /* NOLINTNEXTLINE(bugprone-suspicious-include) */
+#include "cmd/cli/admin/topic_set.c"
+/* NOLINTNEXTLINE(bugprone-suspicious-include) */
 #include "cmd/offsets.c"
 
 int fake_admin_metadata(struct client *c UNUSED, const struct str *names UNUSED,

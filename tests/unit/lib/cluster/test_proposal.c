@@ -23,8 +23,8 @@ static struct cluster_state state_of(const char *replicas, const char *isr, cons
 
 	s.brokers = arena_array(&arena, 3, sizeof(*s.brokers));
 	for (int32_t i = 0; i < 3; i++)
-		s.brokers[i] = (struct cluster_broker){i + 1, str_of(i < 2 ? "east" : "west"), true,
-						       1000, 500};
+		s.brokers[i] = (struct cluster_broker){
+			i + 1, str_of(i < 2 ? "east" : "west"), true, 1000, 500, false};
 	p->state = (struct partition_state){
 		.leader = 1, .replicas = ids_of(replicas), .isr = ids_of(isr)};
 	s.topics = arena_array(&arena, 2, sizeof(*s.topics));

@@ -43,9 +43,10 @@ static void other_periods_are_literal_only_in_an_existing_name(void **state UNUS
 	struct arena a;
 
 	arena_init(&a);
-	assert_string_equal(filter_quote_names(&a, "web..,a.b,.c,a.b.,a.b.*", NULL, 0),
+	assert_string_equal(filter_quote(&a, "web..,a.b,.c,a.b.,a.b.*", PURPOSE_CHANGE, NULL, 0),
 			    "web..,a\\.b,.c,a\\.b.,a.b.*");
-	assert_string_equal(filter_quote_names(&a, "'x., web..'", &topic, 1), "'x., web\\.\\.'");
+	assert_string_equal(filter_quote(&a, "'x., web..'", PURPOSE_CHANGE, &topic, 1),
+			    "'x., web\\.\\.'");
 	arena_fini(&a);
 }
 
@@ -56,12 +57,26 @@ static void finds_unmatched_items(void **state UNUSED)
 	expect("'pay-eu,shard-1'", "shard-1", "pay-eu;", "");
 }
 
+static void only_names_that_match_nothing_are_requested(void **state UNUSED)
+{
+	struct filter *f = filter_new("pay.eu, pay.us|a\\.,web..,x.*,(b|c|d),,e", NULL);
+	struct str *names;
+	struct arena a;
+
+	arena_init(&a);
+	assert_int_equal(filter_unmatched_names(f, &STR_LIT("pay-eu"), 1, &a, &names), 3);
+	assert_true(str_is(names[0], "pay.us") && str_is(names[1], "a.") && str_is(names[2], "e"));
+	arena_fini(&a);
+	filter_free(f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_period_in_a_name_is_literal),
 		cmocka_unit_test(other_periods_are_literal_only_in_an_existing_name),
 		cmocka_unit_test(finds_unmatched_items),
+		cmocka_unit_test(only_names_that_match_nothing_are_requested),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,135 @@
+#!/usr/bin/env bats
+# Topics and groups that ACLs hide are not taken for absent. Both users may use only shop.pay; bob
+# may also describe the cluster, and so can tell that shop.orders and stock exist.
+# bats file_tags=slow
+
+load common
+
+setup_file()
+{
+	use_tools
+	[ "$TOOLS" = kavka ] || return 0
+	export XDG_STATE_HOME=$BATS_FILE_TMPDIR/state XDG_CONFIG_HOME=$BATS_FILE_TMPDIR/config
+	unset KAVKA_BOOTSTRAP_SERVERS KAVKA_PROFILE
+	kavka lab up 1 --secure --port 0 --config kavka.shards=1
+	kavka topics create shop.orders shop.pay stock -p 1 --wait
+	seq 5 | kavka producer shop.orders
+	seq 3 | kavka producer shop.pay
+	kavka groups reset billing -t shop.orders -t shop.pay --to-earliest --execute
+	kavka groups reset audit -t shop.pay --to-earliest --execute
+	kavka acls add --allow-principal=User:{alice,bob} -t shop.pay -g billing --operation All
+	kavka acls add --allow-principal User:bob --cluster --operation Describe
+	wait_for 60 bob acls list
+}
+
+teardown_file()
+{
+	[ "$TOOLS" != kavka ] || kavka lab reset --quiet || true
+}
+
+setup()
+{
+	improvement
+	fresh_name
+}
+
+kavka()
+{
+	timeout 100 "$KAVKA_BIN" "$@" 3>&-
+}
+
+alice()
+{
+	kavka "$@" --profile lab-alice
+}
+
+bob()
+{
+	kavka "$@" --profile lab-bob
+}
+
+# json FILTER EXPECTED
+json()
+{
+	[ "$(jq -c "$1" <<<"$output")" = "$2" ]
+}
+
+@test "hidden: a denied name is reported as denied, alone or among others" {
+	run -4 alice topics describe shop.orders
+	run -4 alice topics describe shop.pay stock
+	run -4 alice configs describe shop.pay stock
+	run -4 alice offsets stock
+	run -4 alice export shop.orders --only topics
+	run -0 --separate-stderr alice offsets stock,shop.pay
+	out "shop.pay:0:3"
+	err_has "not authorized to describe topic stock"
+	run -0 --separate-stderr alice topics delete stock shop.pay --if-exists --dry-run
+	err_has "not authorized to describe topic stock"
+	run -5 kavka topics describe shop.pay absent
+}
+
+@test "hidden: listings stay quiet, and a word that matches stays a pattern" {
+	for pattern in '.*' 'shop.*' 'shop.p.y'; do
+		run -0 bob topics list "$pattern"
+		out shop.pay
+	done
+}
+
+@test "hidden: a pattern names the topics that a change, a verdict or a backup leaves out" {
+	local warning="leaving out topic shop.orders, which ACLs hide"
+	local backup=(backup "$BATS_TEST_TMPDIR/saved" -t 'shop.*' --exclude groups)
+
+	run -0 bob topics delete 'shop.*' --dry-run
+	out_has "$warning"
+	run -0 bob topics describe 'shop.*' --unavailable-partitions
+	out_has "$warning"
+	run -7 bob "${backup[@]}"
+	out_has "$warning"
+	bob "${backup[@]}" --exclude-topic shop.orders
+	run -0 --separate-stderr bob topics delete 'shop.p.*' --dry-run
+	err ""
+}
+
+@test "hidden: a lag keeps its value and names its scope" {
+	run -0 --separate-stderr bob groups describe billing --json
+	json '[.totalLag, .visibleOnly]' '[3,true]'
+	err_has "offsets in topics shop.orders, stock, which ACLs hide"
+	run -0 alice groups describe billing --json
+	json '[.totalLag, .visibleOnly]' '[3,true]'
+	run -0 kavka groups describe billing --json
+	json '[.totalLag, .visibleOnly]' '[8,null]'
+	run -0 bob groups reset billing --to-latest --dry-run
+	out_has "which ACLs hide"
+}
+
+top_shows()
+{
+	output=$("$1" top --once --json)
+	json '[.quorumStatus, .visibleOnly]' "$2"
+}
+
+@test "hidden: top and doctor name their scope" {
+	wait_for 60 top_shows alice '["denied",true]'
+	wait_for 60 top_shows bob '["known",true]'
+	wait_for 60 top_shows kavka '["known",null]'
+	run bob doctor
+	out_has "1 visible partitions"
+}
+
+@test "hidden: a check for risks says which fact was denied, if it needed that fact" {
+	run -0 bob topics purge shop.pay --dry-run
+	out_has "about 3 in shop.pay for group billing"
+	[[ "$output" == *"the check for risks is incomplete: "*audit* ]]
+	run -0 alice configs alter shop.pay --add-config retention.bytes=1 --dry-run
+	out_has "the check for risks is incomplete: DescribeLogDirs"
+	run -0 --separate-stderr alice configs alter shop.pay cleanup.policy=compact --dry-run
+	err ""
+}
+
+@test "hidden: --activity names the scope of its groups, and --idle the topics that may be new" {
+	run -0 --separate-stderr alice topics list --activity --json
+	json '[.groupsComplete, .visibleOnly]' '[true,true]'
+	run -0 --separate-stderr kavka topics list --idle 30d
+	out stock
+	err_has "possibly new: stock"
+}
