@@ -1,5 +1,6 @@
 #include "cmd/cli/terminal/prompt.h"
 #include "cmd/cli/secret.h"
+#include "cmd/cli/process/state_dir.h"
 #include "cmd/cli/terminal/confirm.h"
 #include "cmd/cli/terminal/terminal.h"
 
@@ -98,34 +99,6 @@ static void prompt_signalled(uv_signal_t *handle, int number);
 
 /* ---- History ------------------------------------------------------------------------------ */
 
-/* "a/b/c" -> makes a and a/b; what hinders it shows when the file is opened. */
-static void make_parents(char *path)
-{
-	for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
-		*slash = '\0';
-		if (mkdir(path, 0700) < 0 && errno != EEXIST) {
-			*slash = '/';
-			return;
-		}
-		*slash = '/';
-	}
-}
-
-static char *history_path(const char *name)
-{
-	const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
-	char *path;
-
-	if (state && state[0] == '/')
-		path = xasprintf("%s/kavka/%s", state, name);
-	else if (home && home[0] == '/')
-		path = xasprintf("%s/.local/state/kavka/%s", home, name);
-	else
-		return NULL;
-	make_parents(path);
-	return path;
-}
-
 static void history_stop(struct prompt *p)
 {
 	if (p->history_path)
@@ -145,7 +118,7 @@ void prompt_set_history(struct prompt *p, const char *name)
 	rl.stifle_history(PROMPT_HISTORY_MAX);
 	p->has_history = name != NULL;
 	if (name)
-		p->history_path = history_path(name);
+		p->history_path = state_dir_path(name);
 	if (!p->history_path || rl.read_history(p->history_path) != 0)
 		return;
 	rl.using_history();
