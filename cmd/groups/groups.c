@@ -351,7 +351,9 @@ static int groups_run(struct run *run, void *data)
 	g.client = connection.client;
 	g.watcher.metadata_changed = groups_preconnect;
 	client_watch(g.client, &g.watcher);
+	undo_init(&g.undo, run, &args->cluster, &args->output);
 	rc = run->verb->act(&g, &err);
+	undo_print(&g.undo);
 	client_unwatch(&g.watcher);
 	connect_close(&connection);
 	return rc < 0 ? groups_failure(run, &err) : groups_exit_code(&g, g.exit_code);

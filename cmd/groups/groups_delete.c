@@ -1,6 +1,7 @@
 /* groups --delete and --delete-offsets. */
 #include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
+#include "cmd/groups/groups_undo.h"
 
 #include "base/mem.h"
 #include "base/text_list.h"
@@ -63,6 +64,19 @@ static void delete_all(struct groups *g, struct str *names, struct err *errors, 
 	for (size_t i = d.done_count; i < count; i++)
 		if (errors[i].code == 0)
 			errors[i] = err;
+}
+
+/* The offsets that go with the groups, as far as `errors` is known. */
+static struct group_commit *delete_changes(struct groups *g, const struct str *names,
+					   const struct err *errors, size_t count)
+{
+	struct group_commit *changes = arena_array(g->arena, count + 1, sizeof(*changes));
+
+	for (size_t i = 0; i < count; i++) {
+		changes[i] = groups_undo_deletion(g, names[i], NULL, 0);
+		changes[i].error = errors[i];
+	}
+	return changes;
 }
 
 /* Finds the coordinators of all groups at once. Only a description has the internal topics. */
@@ -187,6 +201,7 @@ static void delete_print_json(struct groups *g, const struct str *names, const s
 		json_out_open(&j, NULL, '{');
 		json_out_str(&j, "group", names[i]);
 		json_out_text(&j, "error", errors[i].code ? error_text(g, &errors[i]) : NULL);
+		groups_undo_json(g, &j, names[i], STR_NULL);
 		json_out_close(&j, '}');
 		print_byte('\n');
 	}
@@ -213,6 +228,7 @@ int groups_delete(void *ctx, struct err *err)
 {
 	struct groups *g = ctx;
 	struct err *errors, *topic_errors;
+	struct group_commit *changes;
 	struct str *names;
 	size_t count, failed = 0, first = 0;
 	bool is_dry = g->args->dry_run && !g->policy.ignores_dry_run;
@@ -233,10 +249,18 @@ int groups_delete(void *ctx, struct err *err)
 		rc = delete_prepare(g, views, errors, count, err);
 	if (rc == 0 && !is_dry)
 		rc = delete_announce(g, views, count, err);
+	if (rc == 0)
+		rc = groups_undo_read(g, views, count, is_dry, err);
 	if (rc < 0)
 		return rc;
-	if (!is_dry)
+	changes = delete_changes(g, names, errors, count);
+	if (!is_dry) {
+		groups_undo_save(g, changes, count);
 		delete_all(g, names, errors, count);
+		for (size_t i = 0; i < count; i++)
+			changes[i].error = errors[i];
+		groups_undo_record(g, changes, count);
+	}
 	delete_internal_topics(g, is_dry, views, errors, topic_errors, count);
 	if (g->run->is_apache && g->format != OUTPUT_JSON) {
 		groups_apache_print_deletion(g, views, errors, topic_errors, count);
@@ -255,6 +279,7 @@ int groups_delete(void *ctx, struct err *err)
 		delete_print_json(g, names, errors, count);
 	else
 		delete_print_own(g, names, errors, count);
+	groups_undo_print_deleted(g, changes, count);
 	if (failed > 0)
 		g->exit_code =
 			failed < count ? EXIT_PARTIAL : help_exit_code(g->run, &errors[first]);
@@ -347,7 +372,8 @@ static void offsets_print(struct groups *g, const struct position *items, size_t
 	table_print(&t, TABLE_LINE_FIRST);
 }
 
-static void offsets_print_json(struct str group, const struct position *items, size_t count)
+static void offsets_print_json(const struct groups *g, struct str group,
+			       const struct position *items, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
 		struct json_out j = {0};
@@ -361,6 +387,10 @@ static void offsets_print_json(struct str group, const struct position *items, s
 			json_out_int(&j, "partition", items[i].partition);
 		json_out_text(&j, "error",
 			      items[i].error ? kafka_error_sentence(items[i].error) : NULL);
+		if (items[i].partition < 0)
+			groups_undo_json(g, &j, group, items[i].topic);
+		else
+			groups_json_old_offset(&j, groups_undo_row(g, group, &items[i]).old_offset);
 		json_out_close(&j, '}');
 		print_byte('\n');
 	}
@@ -418,6 +448,30 @@ static int delete_all_topics(struct groups *g, struct str group, struct position
 	return rc < 0 ? rc : groups_committed(g, &view, items, count, err);
 }
 
+/* As delete_committed(), for any type of group. `change` gets the offsets that were deleted, and
+ * the failure of the whole. */
+static int delete_with_undo(struct groups *g, struct position *items, size_t count,
+			    struct group_commit *change, struct err *err)
+{
+	const struct group_view view = {.id = change->group,
+					.type = change->is_share ? GROUP_SHARE : GROUP_CLASSIC};
+	struct err why = {0};
+	int rc = groups_undo_read(g, &view, 1, false, err);
+
+	if (rc < 0)
+		return rc;
+	*change = groups_undo_deletion(g, view.id, items, count);
+	groups_undo_save(g, change, 1);
+	if (view.type == GROUP_SHARE)
+		rc = share_delete_offsets(g, view.id, items, count, &why, err);
+	else
+		rc = delete_committed(g, view.id, items, count, &why, err);
+	*change = groups_undo_deletion(g, view.id, items, count);
+	change->error = rc < 0 ? *err : why;
+	groups_undo_record(g, change, 1);
+	return rc;
+}
+
 int groups_delete_offsets(void *ctx, struct err *err)
 {
 	struct groups *g = ctx;
@@ -425,7 +479,8 @@ int groups_delete_offsets(void *ctx, struct err *err)
 	struct position *items = NULL;
 	size_t count = 0;
 	bool is_share, failed = false, done = false;
-	struct err why = {0};
+	struct group_commit change;
+	struct err why;
 	int rc = 0;
 
 	if (g->args->groups.count != 1)
@@ -440,11 +495,13 @@ int groups_delete_offsets(void *ctx, struct err *err)
 	else
 		rc = groups_topic_args(g, &items, &count, NULL, err);
 	if (rc == 0 && is_share)
-		rc = share_delete_offsets(g, group, items, &count, &why, err);
-	else if (rc == 0)
-		rc = delete_committed(g, group, items, count, &why, err);
+		count = share_whole_topics(items, count);
+	change = (struct group_commit){.group = group, .is_share = is_share};
+	if (rc == 0)
+		rc = delete_with_undo(g, items, count, &change, err);
 	if (rc < 0)
 		return rc;
+	why = change.error;
 	/* Apache's tools report a failure of the whole request in the row of each partition. */
 	if (why.code != 0 && !g->run->is_apache) {
 		*err = why;
@@ -459,13 +516,15 @@ int groups_delete_offsets(void *ctx, struct err *err)
 	if (failed)
 		g->exit_code = done ? EXIT_PARTIAL : EXIT_FAILED;
 	if (g->format == OUTPUT_JSON) {
-		offsets_print_json(group, items, count);
+		offsets_print_json(g, group, items, count);
 		return 0;
 	}
 	if (why.code != 0)
 		groups_apache_print_offsets_error(&why);
 	else if (!is_share)
 		offsets_print_outcome(group, failed);
-	offsets_print(g, items, count, &why, is_share);
+	if (failed || !g->undo.shows_values || change.count == 0)
+		offsets_print(g, items, count, &why, is_share);
+	groups_undo_print_deleted(g, &change, 1);
 	return 0;
 }

@@ -2,6 +2,7 @@
 #ifndef KAVKA_CMD_GROUPS_INT_H
 #define KAVKA_CMD_GROUPS_INT_H
 
+#include "cmd/cli/admin/undo.h"
 #include "cmd/cli/command.h"
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
@@ -85,6 +86,14 @@ struct groups {
 	int interrupted_code; /* the exit code if a signal has cut the output short; else 0 */
 	struct client_watcher watcher;
 	struct reset_logs *logs; /* lookups that the groups of a reset share; may be NULL */
+
+	struct undo undo;
+	struct {
+		struct group_view *views; /* sorted, with their offsets before the change */
+		size_t count;
+		const char *path; /* of the saved offsets; NULL: none */
+		size_t saved_count;
+	} old; /* groups_undo.c only */
 };
 
 /* The types of group that the called tool handles. */
@@ -238,10 +247,12 @@ void groups_report_ages(const struct groups *g, const struct group_view *view, i
 
 /* The topics of --topic, without partitions. */
 struct position *share_topic_args(struct groups *g, size_t *count);
-/* Deletes the offsets of whole topics. `items` is reduced to one for each topic, with its `error`.
- * `why` is set when the whole failed. */
+/* Reduces `items` to one for each topic, with partition -1, and returns their number. */
+size_t share_whole_topics(struct position *items, size_t count);
+/* Deletes the offsets of such topics, which each get their `error`. `why` is set when the whole
+ * failed. */
 MUST_USE int share_delete_offsets(struct groups *g, struct str group, struct position *items,
-				  size_t *count, struct err *why, struct err *err);
+				  size_t count, struct err *why, struct err *err);
 
 /* ---- groups_streams.c ----------------------------------------------------------------------- */
 

@@ -333,22 +333,28 @@ void streams_print_reset(struct arena *a, const struct reset_row *rows, unsigned
 	reset_print(a, rows, count, columns);
 }
 
+void groups_format_csv(struct out *csv, const struct reset_row *rows, unsigned count,
+		       bool with_group)
+{
+	for (unsigned i = 0; i < count; i++) {
+		const struct reset_row *r = &rows[i];
+
+		if (with_group) {
+			escape_csv(csv, r->group);
+			out_byte(csv, ',');
+		}
+		escape_csv(csv, r->topic);
+		out_printf(csv, ",%d,%" PRId64 "\n", r->partition, r->offset);
+	}
+	out_byte(csv, '\n');
+}
+
 void groups_print_csv(const struct reset_row *rows, unsigned count, bool with_group)
 {
 	struct out csv;
 
 	out_init(&csv, SIZE_MAX / 2);
-	for (unsigned i = 0; i < count; i++) {
-		const struct reset_row *r = &rows[i];
-
-		if (with_group) {
-			escape_csv(&csv, r->group);
-			out_byte(&csv, ',');
-		}
-		escape_csv(&csv, r->topic);
-		out_printf(&csv, ",%d,%" PRId64 "\n", r->partition, r->offset);
-	}
-	out_byte(&csv, '\n');
+	groups_format_csv(&csv, rows, count, with_group);
 	print_data((struct str){(const char *)csv.data, csv.len});
 	out_fini(&csv);
 }

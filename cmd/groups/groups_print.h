@@ -72,13 +72,18 @@ struct reset_row {
 	struct str group, topic;
 	int32_t partition;
 	int64_t offset;
+	int64_t old_offset; /* OFFSET_NONE: no commit; OFFSET_UNKNOWN */
 };
 
 /* Sorted by group, topic, partition. */
 void groups_print_reset(struct arena *a, const struct reset_row *rows, unsigned count);
+void groups_format_csv(struct out *csv, const struct reset_row *rows, unsigned count,
+		       bool with_group);
 void groups_print_csv(const struct reset_row *rows, unsigned count, bool with_group);
 void groups_print_reset_table(struct arena *a, const struct reset_row *rows, unsigned count);
 void groups_print_reset_json(const struct reset_row *rows, unsigned count, bool is_done);
+/* The member "oldOffset": null without a commit, and absent if it is unknown. */
+void groups_json_old_offset(struct json_out *j, int64_t offset);
 
 /* In columns of fixed width, as kafka-streams-groups has it. */
 void streams_print_reset(struct arena *a, const struct reset_row *rows, unsigned count);

@@ -3,6 +3,7 @@
  * --execute commits. A group that fails is reported and dropped from it. */
 #include "cmd/cli/records/zoneless.h"
 #include "cmd/groups/groups_int.h"
+#include "cmd/groups/groups_undo.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
@@ -716,9 +717,11 @@ static int reset_commit(struct groups *g, struct reset_plan *plan, struct err *e
 						   .count = group->count};
 	}
 	plan->group_count = 0;
+	groups_undo_save(g, commits, count);
 	rc = admin_groups_commit(g->client, commits, count, err);
 	if (rc < 0)
 		return rc;
+	groups_undo_record(g, commits, count);
 	for (size_t i = 0; i < count; i++) {
 		struct reset_group group = plan->groups[i];
 		struct err *why = &commits[i].error;
@@ -774,6 +777,8 @@ static int reset_run(struct groups *g, const struct group_view *views, size_t co
 	has_failed |= reset_compute(g, plan, err) < 0;
 	if (has_failed && !g->policy.stops_at_failure)
 		return err->code;
+	if (plan->group_count > 0 && groups_undo_read(g, views, count, !g->args->execute, err) < 0)
+		return err->code;
 	if (g->args->execute)
 		has_failed |= reset_commit(g, plan, err) < 0;
 	has_failed |= reset_delete_topics(g, plan, err) < 0;
@@ -785,8 +790,7 @@ static int reset_run(struct groups *g, const struct group_view *views, size_t co
 				continue;
 			plan->rows = grow_array(plan->rows, plan->count, &plan->cap,
 						sizeof(*plan->rows));
-			plan->rows[plan->count++] = (struct reset_row){
-				plan->groups[i].view->id, p->topic, p->partition, p->offset};
+			plan->rows[plan->count++] = groups_undo_row(g, plan->groups[i].view->id, p);
 		}
 	}
 	return has_failed ? err->code : 0;
@@ -798,6 +802,8 @@ static void reset_print(struct groups *g, const struct reset_plan *plan, bool wi
 
 	if (g->args->export)
 		groups_print_csv(plan->rows, count, with_group);
+	else if (g->undo.shows_values)
+		groups_undo_print_rows(g->arena, plan->rows, count);
 	else if (g->format == OUTPUT_JSON)
 		groups_print_reset_json(plan->rows, count, g->args->execute);
 	else if (g->format == OUTPUT_TABLE)

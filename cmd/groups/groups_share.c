@@ -17,7 +17,14 @@ struct position *share_topic_args(struct groups *g, size_t *count)
 	return items;
 }
 
-int share_delete_offsets(struct groups *g, struct str group, struct position *items, size_t *count,
+size_t share_whole_topics(struct position *items, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		items[i] = (struct position){.topic = items[i].topic, .partition = -1};
+	return positions_sort_unique(items, count);
+}
+
+int share_delete_offsets(struct groups *g, struct str group, struct position *items, size_t count,
 			 struct err *why, struct err *err)
 {
 	struct delete_share_group_offsets_request *request =
@@ -25,13 +32,10 @@ int share_delete_offsets(struct groups *g, struct str group, struct position *it
 	struct delete_share_group_offsets_response *response;
 	int rc;
 
-	for (size_t i = 0; i < *count; i++)
-		items[i] = (struct position){.topic = items[i].topic, .partition = -1};
-	*count = positions_sort_unique(items, *count);
 	request->group_id = group;
-	request->topics = WIRE_ARRAY(g->arena, delete_share_group_offsets_request_topic, *count);
-	request->topics_count = (int32_t)*count;
-	for (size_t i = 0; i < *count; i++)
+	request->topics = WIRE_ARRAY(g->arena, delete_share_group_offsets_request_topic, count);
+	request->topics_count = (int32_t)count;
+	for (size_t i = 0; i < count; i++)
 		request->topics[i].topic_name = items[i].topic;
 	rc = client_call(g->client, TO_GROUP(group), API_DELETE_SHARE_GROUP_OFFSETS, request,
 			 g->arena, (void **)&response, NULL, err);
@@ -43,7 +47,7 @@ int share_delete_offsets(struct groups *g, struct str group, struct position *it
 		struct position wanted = {.topic = response->responses[i].topic_name,
 					  .partition = -1};
 		struct position *found =
-			bsearch(&wanted, items, *count, sizeof(*items), position_cmp);
+			bsearch(&wanted, items, count, sizeof(*items), position_cmp);
 
 		if (found)
 			found->error = response->responses[i].error_code;

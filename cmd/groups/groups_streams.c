@@ -140,6 +140,8 @@ int streams_delete_topics(struct groups *g, const struct str *names, size_t coun
 		for (size_t n = 0; n < count; n++)
 			if (str_eq(names[n], r->name))
 				codes[n] = r->error_code;
+		if (r->error_code == KERR_NONE)
+			undo_cannot_restore(&g->undo, "the internal topics and their records");
 		if (rc == 0 && r->error_code != KERR_NONE)
 			rc = err_add(err, kafka_error_set(err, r->error_code, r->error_message),
 				     "internal topic %.*s", STR(r->name));

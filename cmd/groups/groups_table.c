@@ -146,6 +146,14 @@ void groups_print_json(const struct group_view *g, bool is_visible_only)
 	print_byte('\n');
 }
 
+void groups_json_old_offset(struct json_out *j, int64_t offset)
+{
+	if (offset == OFFSET_NONE)
+		json_out_null(j, "oldOffset");
+	else if (offset != OFFSET_UNKNOWN)
+		json_out_int(j, "oldOffset", offset);
+}
+
 void groups_print_reset_json(const struct reset_row *rows, unsigned count, bool is_done)
 {
 	for (unsigned i = 0; i < count; i++) {
@@ -157,6 +165,7 @@ void groups_print_reset_json(const struct reset_row *rows, unsigned count, bool 
 		json_out_int(&j, "partition", rows[i].partition);
 		json_out_int(&j, "newOffset", rows[i].offset);
 		json_out_bool(&j, "executed", is_done);
+		groups_json_old_offset(&j, rows[i].old_offset);
 		json_out_close(&j, '}');
 		print_byte('\n');
 	}

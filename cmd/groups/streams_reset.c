@@ -6,6 +6,7 @@
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/records/notice.h"
 #include "cmd/groups/groups_int.h"
+#include "cmd/groups/groups_undo.h"
 
 #include "base/mem.h"
 #include "base/text_list.h"
@@ -404,6 +405,8 @@ static int offsets_resolve(struct groups *g, const struct group_view *group, str
 		rc = reset_warn_of_zone(g, items, count, err);
 	if (rc == 0)
 		rc = reset_resolve(g, to, group, items, count, err);
+	if (g->undo.shows_values)
+		return rc;
 	for (size_t i = 0; rc == 0 && g->format == OUTPUT_TEXT && i < count; i++)
 		print_text("Topic: %.*s Partition: %d Offset: %" PRId64 "\n", STR(items[i].topic),
 			   items[i].partition, items[i].offset);
@@ -425,19 +428,30 @@ static int offsets_apply(struct groups *g, struct application_plan *plan, struct
 {
 	struct reset_row *rows = arena_array(g->arena, plan->offset_count, sizeof(*rows));
 	const struct str id = plan->group.id;
+	const struct group_view view = {.id = id, .type = GROUP_CLASSIC};
 	unsigned count = 0;
-	int rc = 0;
+	int rc = groups_undo_read(g, &view, 1, g->args->dry_run, err);
 
-	if (!g->args->dry_run)
+	if (rc == 0 && !g->args->dry_run) {
+		struct group_commit change = {
+			.group = id, .offsets = plan->offsets, .count = plan->offset_count};
+
+		groups_undo_save(g, &change, 1);
 		rc = admin_group_commit(g->client, id, plan->offsets, plan->offset_count, err);
+		if (rc < 0)
+			change.error = *err;
+		groups_undo_record(g, &change, 1);
+	}
 	if (rc < 0)
 		return rc;
 	for (const struct position *p = plan->offsets; p < plan->offsets + plan->offset_count; p++)
 		if (p->error == KERR_NONE)
-			rows[count++] = (struct reset_row){id, p->topic, p->partition, p->offset};
+			rows[count++] = groups_undo_row(g, id, p);
 	plan->has_changed = count > 0;
 	if (g->format == OUTPUT_JSON)
 		groups_print_reset_json(rows, count, !g->args->dry_run);
+	else if (g->undo.shows_values)
+		groups_undo_print_rows(g->arena, rows, count);
 	else if (g->format == OUTPUT_TABLE)
 		groups_print_reset_table(g->arena, rows, count);
 	rc = offsets_check(plan->offsets, plan->offset_count, err);
@@ -645,6 +659,7 @@ static int streams_reset_run(struct run *run, void *data)
 	    topics_split(run, NULL, &args->intermediate_topics, &err) < 0 ||
 	    topics_split(run, "internal-topics", &args->internal_topics, &err) < 0)
 		return help_usage(run, &err);
+	undo_init(&g.undo, run, &args->cluster, &args->output);
 	if (g.format == OUTPUT_JSON)
 		output_set_quiet(true);
 	if (args->config_file) {
@@ -656,6 +671,7 @@ static int streams_reset_run(struct run *run, void *data)
 	g.client = connection.client;
 	if (rc == 0)
 		rc = application_reset(&g, &code, &err);
+	undo_print(&g.undo);
 	connect_close(&connection);
 	return rc < 0 ? streams_reset_failure(run, &err) : code;
 }

@@ -461,7 +461,7 @@ own()
 	own --describe --group "$T" --lag-only --output table
 	[ "${#lines[@]}" -eq 2 ] || { show; false; }
 	own --reset-offsets --group "$T" --topic "$T" --to-latest --execute --json
-	out "{\"group\":\"$T\",\"topic\":\"$T\",\"partition\":0,\"newOffset\":10,\"executed\":true}"
+	out "{\"group\":\"$T\",\"topic\":\"$T\",\"partition\":0,\"newOffset\":10,\"executed\":true,\"oldOffset\":7}"
 	own --describe --group "$T" --lag-only --output table
 	[ "${#lines[@]}" -eq 1 ] || { show; false; }
 	own --describe --group "$T" --lag-only --json
@@ -471,7 +471,7 @@ own()
 	own --delete --group "$T" --dry-run
 	out "Would delete group $T."
 	own --delete --group "$T" --json
-	out "{\"group\":\"$T\",\"error\":null}"
+	out "{\"group\":\"$T\",\"error\":null,\"oldOffsets\":[{\"topic\":\"$T\",\"partition\":0,\"oldOffset\":10}]}"
 }
 
 @test "groups --delete-offsets: --all-topics does not extend it beyond --topic" {

@@ -252,7 +252,7 @@ own()
 	stopped_group
 	own --reset-offsets --group "$T" --to-earliest --execute --json
 	expect 0
-	run -0 jq -c 'select(.partition == 0)' <<<"$output"
+	run -0 jq -c 'select(.partition == 0) | del(.oldOffset)' <<<"$output"
 	out "{\"group\":\"$T\",\"topic\":\"$T\",\"partition\":0,\"newOffset\":0,\"executed\":true}"
 	own --describe --group "$T"
 	[ "$(squeezed GROUP)" = "GROUP TOPIC PARTITION START-OFFSET LAG" ] || { show; false; }

@@ -194,7 +194,7 @@ own()
 	expect 1
 	err "kavka groups: $T-in is not an internal topic of group $T"
 	own --reset-offsets --group "$T" --topic "$T-in:0" --to-earliest --execute --json
-	out "{\"group\":\"$T\",\"topic\":\"$T-in\",\"partition\":0,\"newOffset\":0,\"executed\":true}"
+	out "{\"group\":\"$T\",\"topic\":\"$T-in\",\"partition\":0,\"newOffset\":0,\"executed\":true,\"oldOffset\":4}"
 	own --delete --group "$T" --delete-all-internal-topics
 	expect 0
 	out "Deleted group $T."

@@ -207,8 +207,8 @@ own()
 	stopped_application
 	own "$T" --input-topics "$T-in" --shift-by -1 --internal-topics "$T-store-changelog" --json
 	expect 0
-	out "{\"group\":\"$T\",\"topic\":\"$T-in\",\"partition\":0,\"newOffset\":3,\"executed\":true}
-{\"group\":\"$T\",\"topic\":\"$T-in\",\"partition\":1,\"newOffset\":0,\"executed\":true}
+	out "{\"group\":\"$T\",\"topic\":\"$T-in\",\"partition\":0,\"newOffset\":3,\"executed\":true,\"oldOffset\":4}
+{\"group\":\"$T\",\"topic\":\"$T-in\",\"partition\":1,\"newOffset\":0,\"executed\":true,\"oldOffset\":null}
 {\"internalTopic\":\"$T-store-changelog\",\"deleted\":true}"
 	own "$T" --input-topics nosuch --dry-run
 	expect 5

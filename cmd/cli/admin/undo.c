@@ -1,0 +1,230 @@
+#include "cmd/cli/admin/undo.h"
+
+#include "cmd/cli/connection/setting_keys.h"
+#include "cmd/cli/connection/settings.h"
+#include "cmd/cli/process/state_dir.h"
+
+#include "base/clock.h"
+#include "base/redact.h"
+#include "base/rng.h"
+#include "output/escape.h"
+#include "output/print.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+/* Enough for a script that changes the groups of a cluster one by one. */
+#define UNDO_FILES_MAX 500
+
+void undo_init(struct undo *u, struct run *run, const struct cluster_args *cluster,
+	       const struct output_args *output)
+{
+	enum output_format format = OUTPUT_TEXT;
+
+	output_for_reader(run, output, &format);
+	*u = (struct undo){
+		.shows_line = !run->is_apache && !output_is_quiet() && isatty(STDERR_FILENO),
+		.shows_values = format == OUTPUT_TABLE,
+		.run = run,
+		.cluster = cluster,
+		.commands = text_list_of(&run->arena, " && "),
+		.losses = text_list_of(&run->arena, "; "),
+	};
+}
+
+/* ---- The line -------------------------------------------------------------------------------- */
+
+void undo_begin(struct undo *u, const char *command)
+{
+	u->words = text_list_of(&u->run->arena, " ");
+	u->has_nul = false;
+	text_list_add(&u->words, "kavka %s", command);
+}
+
+void undo_option(struct undo *u, const char *name, struct str value)
+{
+	struct out word;
+
+	out_init(&word, SIZE_MAX / 2);
+	out_printf(&word, "--%s", name);
+	if (!str_is_null(value)) {
+		/* As a word of its own, "-x" would be an option, and zsh would expand "=x". */
+		out_byte(&word, value.len > 0 && strchr("-=", value.data[0]) ? '=' : ' ');
+		escape_shell(&word, value);
+		u->has_nul |= memchr(value.data, '\0', value.len) != NULL;
+	}
+	text_list_add(&u->words, "%.*s", (int)word.len, (const char *)word.data);
+	out_fini(&word);
+}
+
+/* False for a pipe, which cannot be read again. */
+static bool undo_add_config_file(struct undo *u, const char *given)
+{
+	char *path = strcmp(given, "-") == 0 ? NULL : realpath(given, NULL);
+	struct stat st;
+	bool is_file = path && stat(path, &st) == 0 && S_ISREG(st.st_mode);
+
+	if (is_file)
+		undo_option(u, "command-config", str_of(path));
+	else
+		text_list_add(&u->omitted, "--command-config");
+	free(path);
+	return is_file;
+}
+
+static void undo_add_property(struct undo *u, const char *pair)
+{
+	struct arena *a = &u->run->arena;
+	size_t key_len = strcspn(pair, "=");
+	const char *key = arena_strndup(a, pair, key_len);
+	const char *value = pair + key_len + (pair[key_len] == '=');
+
+	if (strcmp(setting_redact(key, value, a), value) == 0)
+		undo_option(u, "command-property", str_of(pair));
+	else
+		text_list_add(&u->omitted, "--command-property %s",
+			      redact_is_name(key) ? key : REDACTED);
+}
+
+static void undo_add_cluster(struct undo *u)
+{
+	const struct cluster_args *args = u->cluster;
+	const struct settings *settings = settings_of(args);
+	const struct setting *servers = settings_find(settings, "bootstrap.servers");
+	const struct setting *controllers = settings_find(settings, "bootstrap.controllers");
+	const struct setting *address = servers ? servers : controllers;
+	bool has_file = args->command_config && undo_add_config_file(u, args->command_config);
+
+	for (unsigned i = 0; i < args->properties.count; i++)
+		undo_add_property(u, args->properties.items[i]);
+	if (settings->profile)
+		undo_option(u, "profile", str_of(settings->profile));
+	if (args->zookeeper && !args->bootstrap_server && !args->bootstrap_controller) {
+		if (opt_has(u->run->command, "authorizer-properties"))
+			undo_option(u, "authorizer-properties",
+				    str_of(arena_printf(&u->run->arena, "zookeeper.connect=%s",
+							args->zookeeper)));
+		else
+			undo_option(u, "zookeeper", str_of(args->zookeeper));
+		return;
+	}
+	if (!address || (address->layer == SETTINGS_PROFILE && settings->profile) ||
+	    (address->layer == SETTINGS_FILE && has_file))
+		return;
+	undo_option(u, servers ? "bootstrap-server" : "bootstrap-controller",
+		    str_of(address->value));
+}
+
+void undo_end(struct undo *u)
+{
+	u->omitted = text_list_of(&u->run->arena, ", ");
+	undo_add_cluster(u);
+	if (u->has_nul)
+		undo_cannot_restore(u, "a change that involves a name with a NUL byte");
+	else
+		text_list_add(&u->commands, "%s", u->words.text);
+}
+
+void undo_cannot_restore(struct undo *u, const char *what)
+{
+	if (!strstr(u->losses.text, what))
+		text_list_add(&u->losses, "%s", what);
+}
+
+void undo_print(const struct undo *u)
+{
+	if (!u->shows_line)
+		return;
+	if (u->commands.count > 0)
+		print_error("Undo: %s\n", u->commands.text);
+	if (u->commands.count > 0 && u->omitted.count > 0)
+		print_error("The undo also needs your %s.\n", u->omitted.text);
+	if (u->losses.count > 0)
+		print_error("Cannot restore: %s.\n", u->losses.text);
+}
+
+/* ---- Files ----------------------------------------------------------------------------------- */
+
+/* Names sort by time. The random part keeps an old line from finding another change's file, even if
+ * the clock is set back. */
+static const char *undo_file_name(struct arena *a, const char *extension)
+{
+	int64_t now_ms = clock_wall_ms();
+	time_t seconds = (time_t)(now_ms / 1000);
+	char stamp[32];
+	uint16_t suffix;
+	struct tm utc;
+
+	(void)strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%S", gmtime_r(&seconds, &utc));
+	rng_system(&suffix, sizeof(suffix));
+	return arena_printf(a, "%s.%03dZ-%04x.%s", stamp, (int)(now_ms % 1000), suffix, extension);
+}
+
+static int undo_file_is_own(const struct dirent *entry)
+{
+	return fnmatch("????????T??????.???Z-????.*", entry->d_name, 0) == 0;
+}
+
+static int undo_file_write(const char *path, const struct out *content)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	int rc = 0;
+
+	if (fd < 0)
+		return -errno;
+	for (size_t pos = 0; rc == 0 && pos < content->len;) {
+		ssize_t len = write(fd, content->data + pos, content->len - pos);
+
+		if (len < 0)
+			rc = -errno;
+		else
+			pos += (size_t)len;
+	}
+	if (close(fd) < 0 && rc == 0)
+		rc = -errno;
+	if (rc < 0)
+		unlink(path);
+	return rc;
+}
+
+/* Makes room for one more file. */
+static void undo_prune(struct arena *a, const char *dir)
+{
+	struct dirent **entries = NULL;
+	int count = scandir(dir, &entries, undo_file_is_own, alphasort);
+
+	for (int i = 0; i < count; i++) {
+		if (count - i >= UNDO_FILES_MAX)
+			unlink(arena_printf(a, "%s%s", dir, entries[i]->d_name));
+		free(entries[i]);
+	}
+	free(entries);
+}
+
+const char *undo_save(struct undo *u, const char *what, const char *extension,
+		      const struct out *content)
+{
+	struct arena *a = &u->run->arena;
+	char *dir = state_dir_path("undo/");
+
+	if (!dir) {
+		undo_cannot_restore(u, arena_printf(a, "%s (HOME is not set)", what));
+		return NULL;
+	}
+	undo_prune(a, dir);
+
+	const char *path = arena_printf(a, "%s%s", dir, undo_file_name(a, extension));
+	int rc = undo_file_write(path, content);
+
+	if (rc < 0)
+		undo_cannot_restore(u, arena_printf(a, "%s (%s: %s)", what, dir, err_text(rc)));
+	free(dir);
+	return rc < 0 ? NULL : path;
+}
