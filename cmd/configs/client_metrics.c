@@ -2,6 +2,7 @@
  * subscription is a resource with three configs. */
 #include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
+#include "cmd/configs/configs_undo.h"
 
 #include "base/uuid.h"
 #include "client/admin/admin_configs.h"
@@ -347,7 +348,9 @@ static int client_metrics_run(struct run *run, void *data)
 	if (rc < 0)
 		return client_metrics_failure(run, &err);
 	c.client = connection.client;
+	undo_init(&c.undo, run, &args->cluster, &args->output);
 	rc = run->verb->act(&c, &err);
+	configs_undo_print(&c);
 	connect_close(&connection);
 	return rc < 0 ? client_metrics_failure(run, &err) : EXIT_OK;
 }

@@ -2,6 +2,7 @@
 #include "cmd/cli/admin/topic_set.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
+#include "cmd/configs/configs_undo.h"
 #include "cmd/cli/connection/connect_zookeeper.h"
 
 #include "base/mem.h"
@@ -222,6 +223,7 @@ static void configs_said(const struct configs *c, struct str name, const struct 
 			}
 			json_out_close(&j, ']');
 		}
+		configs_undo_json(c, &j, name);
 		json_out_close(&j, '}');
 		print_byte('\n');
 	}
@@ -418,7 +420,9 @@ static int configs_run(struct run *run, void *data)
 	if (rc < 0)
 		return configs_failure(run, &err);
 	c.client = connection.client;
+	undo_init(&c.undo, run, &args->cluster, &args->output);
 	rc = run->verb->act(&c, &err);
+	configs_undo_print(&c);
 	connect_close(&connection);
 	if (rc < 0)
 		return configs_failure(run, &err);

@@ -3,6 +3,7 @@
 #include "cmd/cli/admin/risks.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
+#include "cmd/configs/configs_undo.h"
 
 #include "base/text_list.h"
 #include "client/admin/admin.h"
@@ -49,6 +50,7 @@ static void alter_report(struct alteration *a, struct str name, int code, struct
 	struct err why = {0};
 
 	if (code == KERR_NONE) {
+		configs_undo_accept(a->c, name);
 		if (a->done)
 			a->done(a->c, name, a->changes);
 		return;
@@ -289,6 +291,8 @@ int resource_alter(struct configs *c, const struct str *names, size_t count,
 		rc = alter_check_loggers(&a, err);
 	else
 		rc = alter_warn_risks(&a, err);
+	if (rc == 0)
+		rc = configs_undo_read(c, names, count, a.operations, changes->count, err);
 	if (rc < 0)
 		return rc;
 	rc = admin_call_each(c->client, &each, err);

@@ -2,6 +2,7 @@
 #ifndef KAVKA_CMD_CONFIGS_INT_H
 #define KAVKA_CMD_CONFIGS_INT_H
 
+#include "cmd/cli/admin/undo.h"
 #include "cmd/cli/command.h"
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
@@ -65,6 +66,10 @@ struct configs {
 	struct grid grid;     /* --output table */
 	const char *password; /* of --password-file, once read: stdin cannot be read twice */
 	bool is_partial;      /* something could not be described, and was reported */
+
+	struct undo undo;
+	struct entity_diff *diffs; /* sorted; see configs_undo.h */
+	size_t diff_count;
 };
 
 /* ---- configs_entity.c --------------------------------------------------------------------- */

@@ -2,6 +2,7 @@
 #include "cmd/cli/argparse.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
+#include "cmd/configs/configs_undo.h"
 
 #include "base/mem.h"
 #include "base/units.h"
@@ -228,14 +229,12 @@ static int quota_check_names(const struct configs *c, const struct changes *chan
 }
 
 /* A quota that is not there cannot be deleted. */
-static int quota_check_deletions(struct configs *c, const struct changes *changes, struct err *err)
+static int quota_check_deletions(const struct describe_client_quotas_response *response,
+				 const struct changes *changes, struct err *err)
 {
-	struct describe_client_quotas_response *response;
 	struct out missing;
-	int rc = quota_read(c, &response, err);
+	int rc = 0;
 
-	if (rc < 0)
-		return rc;
 	out_init(&missing, ERR_TEXT_MAX / 2);
 	for (size_t i = 0; i < changes->count; i++) {
 		bool found = !changes->items[i].is_delete;
@@ -286,6 +285,7 @@ int quota_alter(struct configs *c, const struct changes *changes, struct err *er
 	struct alter_client_quotas_request_entry_data *entry =
 		WIRE_ARRAY(c->arena, alter_client_quotas_request_entry_data, 1);
 	struct alter_client_quotas_response *response;
+	struct describe_client_quotas_response *old = NULL;
 	const struct entities *e = &c->entities;
 	int rc = quota_check_names(c, changes, false, err);
 
@@ -293,15 +293,21 @@ int quota_alter(struct configs *c, const struct changes *changes, struct err *er
 		rc = quota_check_names(c, changes, true, err);
 	if (rc == 0 && e->type_count == 1 && entities_have_type(e, "users")) {
 		for (size_t i = 0; i < changes->count; i++) {
-			if (scram_is_mechanism(changes->items[i].name))
-				return scram_alter(c, changes, err);
+			if (!scram_is_mechanism(changes->items[i].name))
+				continue;
+			rc = scram_alter(c, changes, err);
+			if (rc == 0)
+				undo_cannot_restore(&c->undo, "any earlier password");
+			return rc;
 		}
 	}
 	if (rc == 0 && e->type_count != e->name_count)
 		rc = err_set(err, E_INVALID,
 			     "Exactly one entity name must be specified for every entity type");
 	if (rc == 0)
-		rc = quota_check_deletions(c, changes, err);
+		rc = quota_read(c, &old, err);
+	if (rc == 0)
+		rc = quota_check_deletions(old, changes, err);
 	if (rc < 0)
 		return rc;
 	request->entries = entry;
@@ -326,5 +332,7 @@ int quota_alter(struct configs *c, const struct changes *changes, struct err *er
 			rc = kafka_error_set(err, response->entries[i].error_code,
 					     response->entries[i].error_message);
 	}
+	if (rc == 0)
+		configs_undo_quotas(c, old, entry);
 	return rc;
 }

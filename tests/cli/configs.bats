@@ -180,7 +180,7 @@ own()
 	[[ "$output" != *DEFAULT_CONFIG* ]] || { show; false; }
 	own --alter --topic "$T" --delete-config retention.ms --json
 	run -0 jq -c . <<<"$output"
-	out "{\"entityType\":\"topic\",\"entityName\":\"$T\",\"set\":[],\"deleted\":[\"retention.ms\"]}"
+	out "{\"entityType\":\"topic\",\"entityName\":\"$T\",\"set\":[],\"deleted\":[\"retention.ms\"],\"old\":{\"retention.ms\":\"7000000\"}}"
 	own --describe --topic "nosuch-$T"
 	expect 5
 	err "kavka configs: topic nosuch-$T does not exist"
