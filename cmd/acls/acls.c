@@ -1,5 +1,6 @@
 /* acls: list, add and remove access control lists (kafka-acls). */
 #include "cmd/acls/acls_int.h"
+#include "cmd/acls/acls_undo.h"
 #include "cmd/cli/connection/connect_zookeeper.h"
 #include "cmd/cli/terminal/confirm.h"
 #include "cmd/cli/kafka_error.h"
@@ -59,13 +60,11 @@ static const struct opt acls_opts[] = {
 		  "AlterConfigs IdempotentWrite CreateTokens DescribeTokens TwoPhaseCommit",
 	 .help = "The operation to allow or deny; may be repeated; defaults to All."},
 	{"allow-principal", OPT_LIST, AT(allow_principals), .arg = "Type:name",
-	 .complete = COMPLETE_PRINCIPAL,
-	 .summary = "The principal to allow (User:alice)",
+	 .complete = COMPLETE_PRINCIPAL, .summary = "The principal to allow (User:alice)",
 	 .help = "The principal to allow, such as User:alice, or User:'*' for all users; may be "
 		 "repeated."},
 	{"deny-principal", OPT_LIST, AT(deny_principals), .arg = "Type:name",
-	 .complete = COMPLETE_PRINCIPAL,
-	 .summary = "The principal to deny",
+	 .complete = COMPLETE_PRINCIPAL, .summary = "The principal to deny",
 	 .help = "The principal to deny, which takes precedence over any allow rule; may be "
 		 "repeated."},
 	{"allow-host", OPT_LIST, AT(allow_hosts), .arg = "address",
@@ -157,6 +156,8 @@ struct acls {
 	struct admin_batch batch;
 	enum output_format format;
 	struct grid grid;
+	struct acl *changed; /* those that were added or removed; free() */
+	size_t changed_count, changed_cap;
 };
 
 /* ---- Options --------------------------------------------------------------------------------- */
@@ -306,6 +307,14 @@ static bool same_resource(const struct acl *a, const struct acl *b)
 	       str_eq(a->name, b->name);
 }
 
+static void print_table_begin(struct acls *c)
+{
+	static const char *const titles[] = {"RESOURCE", "NAME",      "PRINCIPAL",
+					     "",         "OPERATION", "FROM"};
+
+	grid_init(&c->grid, &c->run->arena, titles, ARRAY_LEN(titles));
+}
+
 static void print_table_row(struct acls *c, const struct acl *acl)
 {
 	struct arena *a = &c->run->arena;
@@ -426,8 +435,6 @@ static int acls_list(void *ctx, struct err *err)
 {
 	struct acls *c = ctx;
 	const struct wanted_list *wanted = &c->wanted;
-	static const char *const titles[] = {"RESOURCE", "NAME",      "PRINCIPAL",
-					     "",         "OPERATION", "FROM"};
 	const struct acl any = ACL_FILTER_ALL;
 	const struct opt_list *principals = &c->args->principals;
 	struct str *names = arena_array(&c->run->arena, principals->count + 1, sizeof(*names));
@@ -457,7 +464,7 @@ static int acls_list(void *ctx, struct err *err)
 	for (size_t i = 0; i < all.count; i++) /* two filters may match the same ACL */
 		if (kept == 0 || acl_order(&all.items[kept - 1], &all.items[i]) != 0)
 			all.items[kept++] = all.items[i];
-	grid_init(&c->grid, &c->run->arena, titles, ARRAY_LEN(titles));
+	print_table_begin(c);
 	if (principals->count == 0)
 		print_all(c, all.items, kept);
 	for (unsigned i = 0; i < principals->count; i++)
@@ -477,11 +484,20 @@ struct addition {
 	struct call *call; /* creates the `fresh` ACLs */
 };
 
-static int create_await(struct acls *c, struct call *call, struct err *err)
+static void changed_add(struct acls *c, const struct acl *acl)
 {
-	int rc = admin_batch_await(&c->batch, call, err);
-	const struct create_acls_response *response = call->response;
+	c->changed = grow_array(c->changed, c->changed_count, &c->changed_cap, sizeof(*acl));
+	c->changed[c->changed_count++] = *acl;
+}
 
+static int create_await(struct acls *c, const struct addition *add, struct err *err)
+{
+	int rc = admin_batch_await(&c->batch, add->call, err);
+	const struct create_acls_response *response = add->call->response;
+
+	for (int32_t i = 0; rc == 0 && i < response->results_count; i++)
+		if (response->results[i].error_code == KERR_NONE && (size_t)i < add->fresh_count)
+			changed_add(c, &add->fresh[i]);
 	for (int32_t i = 0; rc == 0 && i < response->results_count; i++)
 		if (response->results[i].error_code != KERR_NONE)
 			rc = kafka_error_set(err, response->results[i].error_code,
@@ -547,7 +563,7 @@ static int add_report(struct acls *c, const struct wanted *w, const struct addit
 			output_say("\t" ENTRY_FORMAT "\n", ENTRY_ARGS(&fresh[i]));
 		output_say("\n");
 	}
-	rc = create_await(c, add->call, err);
+	rc = create_await(c, add, err);
 	for (size_t i = 0; rc == 0 && c->format == OUTPUT_JSON && i < count; i++)
 		print_json(&fresh[i], "added");
 	return rc;
@@ -605,21 +621,23 @@ static int remove_ask(const struct acls_args *args, const struct wanted *w, stru
 	return err_set(err, E_INVALID, "cannot ask for confirmation without input: use --force");
 }
 
-static void print_removed(const struct delete_acls_response_matching_acl *m)
+static void remove_note(struct acls *c, const struct delete_acls_response_matching_acl *m)
 {
-	print_json(&(struct acl){.resource_type = m->resource_type,
-				 .pattern_type = m->pattern_type,
-				 .name = m->resource_name,
-				 .principal = m->principal,
-				 .host = m->host,
-				 .operation = m->operation,
-				 .permission = m->permission_type},
-		   "removed");
+	const struct acl acl = {.resource_type = m->resource_type,
+				.pattern_type = m->pattern_type,
+				.name = m->resource_name,
+				.principal = m->principal,
+				.host = m->host,
+				.operation = m->operation,
+				.permission = m->permission_type};
+
+	changed_add(c, &acl);
+	if (c->format == OUTPUT_JSON)
+		print_json(&acl, "removed");
 }
 
 /* A filter can fail, and so can each ACL that it matches. Returns the first error. */
-static int remove_take(const struct acls *c, const struct delete_acls_response *response,
-		       struct err *err)
+static int remove_take(struct acls *c, const struct delete_acls_response *response, struct err *err)
 {
 	int32_t removed = 0;
 	int rc = 0;
@@ -634,8 +652,8 @@ static int remove_take(const struct acls *c, const struct delete_acls_response *
 
 			if (rc == 0 && m->error_code != KERR_NONE)
 				rc = kafka_error_set(err, m->error_code, m->error_message);
-			if (m->error_code == KERR_NONE && c->format == OUTPUT_JSON)
-				print_removed(m);
+			if (m->error_code == KERR_NONE)
+				remove_note(c, m);
 		}
 		removed += r->matching_acls_count;
 	}
@@ -691,6 +709,25 @@ static int acls_remove(void *ctx, struct err *err)
 
 /* ---- The run --------------------------------------------------------------------------------- */
 
+/* At a terminal: the ACLs that a filter has removed, and the undo. */
+static void acls_print_changed(struct acls *c)
+{
+	bool is_removal = verb_is(c->run, "remove");
+	struct undo undo;
+
+	undo_init(&undo, c->run, &c->args->cluster, &c->args->output);
+	if (undo.shows_line)
+		acls_undo(&undo, is_removal ? "acls add" : "acls remove", c->changed,
+			  c->changed_count);
+	if (is_removal && undo.shows_values && !output_is_quiet()) {
+		print_table_begin(c);
+		for (size_t i = 0; i < c->changed_count; i++)
+			print_table_row(c, &c->changed[i]);
+		grid_print(&c->grid);
+	}
+	undo_print(&undo);
+}
+
 /* Apache's tool prints a message and a Java stack trace, both on stdout. This prints the message
  * and the first line of the trace. */
 static int acls_failure(const struct run *run, const struct err *err)
@@ -737,6 +774,9 @@ static int acls_run(struct run *run, void *data)
 		return acls_failure(run, &err);
 	admin_batch_init(&c.batch, connection.client, false);
 	rc = run->verb->act(&c, &err);
+	if (c.changed_count > 0)
+		acls_print_changed(&c);
+	free(c.changed);
 	admin_batch_fini(&c.batch);
 	connect_close(&connection);
 	return rc < 0 ? acls_failure(run, &err) : EXIT_OK;
