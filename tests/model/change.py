@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 import state
 import tables
+import undo
 from harness import WAIT_S, Failed, within, write_properties
 from question import EXIT_PARTIAL, Inexact, Question, expect
 
@@ -38,9 +39,11 @@ class Result(NamedTuple):
 
 def make_changes(history, functions):
     for function in functions:
+        change = Change(history)
         with contextlib.suppress(Unsupported, Inexact):
-            function(Change(history))
+            function(change)
         history.close_members()
+        undo.check(change)
 
 
 class Change(Question):
@@ -141,7 +144,10 @@ class Change(Question):
             words.append(f"--command-config={path}")
         if is_protected:
             self.protect(words, env)
-        done = self.run(*words, statuses=range(EXIT_PARTIAL + 1), env=env, stdin=self.stdin)
+        if self.command in undo.COMMANDS and not is_protected:
+            done = undo.run_at_terminal(self, words, env)
+        else:
+            done = self.run(*words, statuses=range(EXIT_PARTIAL + 1), env=env, stdin=self.stdin)
         lines = [line for line in done.stdout.split("\n") if line]
         self.transcript += [*lines, f"# exit status {done.returncode}"]
         expect("lines that are not JSON", [line for line in lines if line[0] != "{"], [])

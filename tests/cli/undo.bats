@@ -1,0 +1,236 @@
+#!/usr/bin/env bats
+# Old and new values, and the Undo line. tests/model runs the lines of random changes.
+# bats file_tags=slow
+
+load common
+
+setup_file()
+{
+	suite_start authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
+		allow.everyone.if.no.acl.found=true
+}
+
+teardown_file()
+{
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+	export XDG_STATE_HOME=$PWD/state XDG_CONFIG_HOME=$PWD/config NO_COLOR=1
+	export KAVKA_BOOTSTRAP_SERVERS=$BROKER
+	SAVED=$XDG_STATE_HOME/kavka/undo
+	ODD="-a'b \"c\",\$(false)"$'\t'$T
+	kavka topics create "$T" -p 3 --wait
+	seq 10 | put "$T" -p 0
+	seq 10 | put "$T" -p 1
+}
+
+kavka()
+{
+	timeout 120 "$KAVKA_BIN" "$@"
+}
+
+# A broker that has a later topic has the earlier changes too.
+synchronize()
+{
+	kavka topics create "later$((++later))-$T" --wait -b "$BROKER" >/dev/null
+}
+
+# typed ARGS...: runs kavka on a terminal, and sets $line to its undo.
+typed()
+{
+	synchronize
+	SHELL=$BASH run timeout 120 script -qec "$(printf '%q ' "$KAVKA_BIN" "$@")" /dev/null \
+		</dev/null
+	output=${output//$'\r'/}
+	line=$(sed -n 's/^Undo: //p' <<<"$output")
+	synchronize
+}
+
+# Runs $line in another directory, and without a usable default cluster.
+undo()
+{
+	[ -n "$line" ] || { show; return 1; }
+	(cd / && KAVKA_BOOTSTRAP_SERVERS=127.0.0.1:invalid eval "$line" </dev/null)
+	synchronize
+}
+
+# reverts STATE ARGS...: the command changes what the function STATE prints, and its undo
+# changes that back.
+reverts()
+{
+	local before
+
+	synchronize
+	before=$("$1")
+	typed "${@:2}"
+	expect 0
+	[ "$("$1")" != "$before" ]
+	undo
+	diff <(echo "$before") <(printf '%s\n' "$("$1")")
+}
+
+offsets()
+{
+	kavka groups describe --group="${group:-$T}" -b "$BROKER" --json |
+		jq -c '.type, (.offsets[] | select(.currentOffset) | [.partition, .currentOffset])'
+}
+
+configs()
+{
+	kavka configs describe "${entity[@]}" --json
+}
+
+acls()
+{
+	kavka acls list --json
+}
+
+@test "undo: a reset shows what it skips and repeats, and only its changes are reverted" {
+	printf '%s\n' "$T,0,4" "$T,1,9" | kavka groups reset "$T" --from-file - --execute
+	printf '%s\n' "$T,0,7" "$T,1,2" "$T,2,0" >plan
+	typed groups reset "$T" --from-file plan --dry-run
+	[ "$(squeezed .)" = "GROUP TOPIC PARTITION OLD-OFFSET NEW-OFFSET CHANGE
+$T $T 0 4 7 3 skipped
+$T $T 1 9 2 7 repeated
+$T $T 2 - 0 new
+Total: 3 skipped, 7 repeated." ] || { show; false; }
+	[ ! -e "$SAVED" ]
+	reverts offsets groups reset "$T" --from-file plan --execute
+	out_has "&& kavka groups delete-offsets --group $T --topic $T:2 --bootstrap-server $BROKER"
+	typed groups reset "$T" --to-current --execute
+	[ -z "$line" ]
+}
+
+@test "undo: deleted groups and offsets return, whatever their name and type" {
+	for type in classic share; do
+		group=$ODD$type
+		kavka groups reset --group="$group" --type "$type" -t "$T:0,1" --to 4 --execute
+		reverts offsets groups delete-offsets --group="$group" -t "$T"
+		reverts offsets groups delete --group="$group"
+		squeezed "$T 1 4 - deleted"
+	done
+}
+
+@test "undo: a script's offsets are saved in a bounded, private directory" {
+	kavka groups reset "$T" -t "$T:0" --to 4 --execute
+	run -0 --separate-stderr kavka groups reset "$T" --to 6 --execute
+	err ""
+	[ "$(cat "$SAVED"/*)" = "$T,$T,0,4" ]
+	[ "$(stat -c %a "$SAVED" "$SAVED"/*)" = $'700\n600' ]
+	touch "$SAVED"/20010101T000000.{100..699}Z-0000.csv "$SAVED/0-mine.csv"
+	kavka groups delete "$T"
+	files=("$SAVED"/2*)
+	[ "${#files[@]}" = 500 ]
+	[ "$(cat "$SAVED/0-mine.csv" "${files[@]}")" = "$T,$T,0,4"$'\n\n'"$T,$T,0,6" ]
+}
+
+@test "undo: a failure to save does not stop the change" {
+	kavka groups reset "$T" -t "$T:0" --to 4 --execute
+	touch state
+	run -0 --separate-stderr kavka groups reset "$T" --to 5 --execute
+	err ""
+	typed groups reset "$T" --to 6 --execute
+	expect 0
+	out_has "Cannot restore: the old offsets ($SAVED/: "
+	[ -z "$line" ]
+	offsets | grep -F '[0,6]'
+}
+
+@test "undo: a refused part of a change is left out" {
+	kavka groups reset "$T" "$T-kept" -t "$T:0" --to 4 --execute
+	kavka acls add -g "$T-kept" --allow-principal 'User:*' --operation Describe
+	typed groups delete "$T" "$T-kept"
+	expect 7
+	[[ "$line" == "kavka groups reset --group $T --from-file "* ]]
+	[ "$(cat "$SAVED"/*)" = "$T,$T,0,4" ]
+}
+
+@test "undo: Apache's names and an explicit --output keep their text" {
+	kavka groups reset "$T" -t "$T:0" --to 4 --execute
+	typed kafka-consumer-groups --reset-offsets --group "$T" --all-topics --to-latest --execute
+	expect 0
+	[[ "$output" != *OLD* && -z "$line" && ! -e "$SAVED" ]]
+	typed kafka-configs --alter --topic "$T" --add-config segment.ms=7000000
+	out "Completed updating config for topic $T."
+	typed groups reset "$T" --to 1 --execute --output table
+	[[ "$output" != *OLD* && -n "$line" ]]
+}
+
+@test "undo: the line names the cluster, without secrets or --yes" {
+	mkdir -p config/kavka
+	printf '[mine]\nbootstrap.servers=%s\n' "$BROKER" >config/kavka/config
+	echo client.id=undo >client.properties
+	KAVKA_BOOTSTRAP_SERVERS='' KAVKA_PROFILE=mine typed configs set "$T" segment.ms=2h --yes \
+		--command-config client.properties --command-property ssl.key.password=hunter2
+	[ "$line" = "kavka configs alter --topic $T --delete-config segment.ms \
+--command-config $(realpath client.properties) --profile mine" ] || { show; false; }
+	out_has "The undo also needs your --command-property ssl.key.password."
+	undo
+}
+
+@test "undo: configs show their old and new values, and return" {
+	kavka topics create "$T-b" "$T-c" --config cleanup.policy=compact,delete --wait
+	typed configs set "$T-b" retention.bytes=1000 cleanup.policy=delete --dry-run
+	out "Would update config for topic $T-b.
+CONFIG           OLD             NEW
+retention.bytes  -1 (default)    1000
+cleanup.policy   compact,delete  delete"
+	entity=("$T.*")
+	reverts configs configs set "$T.*" retention.ms=1d cleanup.policy=delete
+	out_has "Cannot restore: records that the new configs delete."
+	reverts configs configs set "$T" retention.ms=700d
+	[[ "$output" != *Cannot* ]]
+	typed configs unset "$T" retention.ms
+	[ -z "$line" ]
+
+	entity=(--broker-defaults)
+	reverts configs configs set "${entity[@]}" log.roll.ms=7000000
+	entity=(--client-metrics "$T")
+	kavka client-metrics create "$T" --match 'client_id=[a-z]+' --metrics a,b
+	reverts configs client-metrics delete "$T"
+}
+
+@test "undo: a sensitive value is neither shown nor restored" {
+	key=listener.name.other.ssl.key.password
+	typed configs set --broker 1 "$key=hunter2"
+	[[ "$output" != *hunter* && "$line" == *"--delete-config $key "* ]] || { show; false; }
+	typed configs set --broker 1 "$key=hunter3"
+	[[ "$output" != *hunter* && -z "$line" ]]
+	out_has "Cannot restore: the old $key, which is sensitive."
+	run -0 --separate-stderr kavka configs unset --broker 1 "$key" --json
+	out_has '"old":{}'
+}
+
+@test "undo: a config that may not be read is still changed" {
+	kavka acls add "$T" --allow-principal 'User:*'
+	kavka acls add "$T" --deny-principal 'User:*' --operation DescribeConfigs
+	typed configs set "$T" segment.ms=2h
+	expect 0
+	squeezed "segment.ms unknown 7200000"
+	out_has "Cannot restore: the old segment.ms, which could not be read."
+	[ -z "$line" ]
+}
+
+@test "undo: quotas return" {
+	entity=(--user="$ODD" --client-defaults)
+	kavka configs set "${entity[@]}" producer_byte_rate=123456789 request_percentage=0.1
+	reverts configs configs set "${entity[@]}" producer_byte_rate=1MB consumer_byte_rate=5 \
+		--delete-config request_percentage
+	squeezed "request_percentage 0.1 (default)"
+}
+
+@test "undo: only the ACLs that changed are reverted" {
+	kavka acls add "$T" --allow-principal "User:$ODD" --operation Describe
+	reverts acls acls add "$T" --group="$ODD" --allow-principal "User:$ODD" --consumer
+	typed acls add "$T" --allow-principal "User:$ODD" --operation Describe
+	[ -z "$line" ]
+	kavka acls add "$T" --resource-pattern-type prefixed --deny-principal 'User:*' \
+		--deny-host 127.0.0.2 --deny-host 127.0.0.3 --operation All --operation AlterConfigs
+	reverts acls acls remove "$T" --resource-pattern-type match --force
+	squeezed "deny AlterConfigs 127.0.0.3"
+	[[ "$line" != *--force* ]]
+}
