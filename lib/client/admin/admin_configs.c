@@ -1,5 +1,6 @@
 #include "client/admin/admin_configs.h"
 
+#include "base/affix.h"
 #include "client/admin/admin.h"
 
 #include <stdio.h>
@@ -62,7 +63,7 @@ const char *admin_configs_fallback(struct arena *a,
 
 		if (s->source == config->config_source || !value)
 			continue;
-		if (str_is(s->name, "log.retention.hours"))
+		if (str_ends_with(s->name, STR_LIT(".hours")))
 			return arena_printf(a, "%lld", strtoll(value, NULL, 10) * 3600000);
 		if (str_is(s->name, "log.retention.minutes"))
 			return arena_printf(a, "%lld", strtoll(value, NULL, 10) * 60000);
