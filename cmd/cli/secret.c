@@ -75,6 +75,7 @@ static bool words_set_password(const struct shell_words *w)
 static bool words_have_secret(struct arena *a, const struct shell_words *w)
 {
 	const char *operand_of = "", *option = "";
+	bool is_of_tokens = false;
 
 	for (unsigned i = 0; i < w->count; i++) {
 		const char *word = w->items[i];
@@ -87,6 +88,9 @@ static bool words_have_secret(struct arena *a, const struct shell_words *w)
 			return true;
 		if (is_one_of("profile profiles context contexts ctx", word))
 			operand_of = "--command-property";
+		if (is_of_tokens && is_one_of("renew expire", word))
+			operand_of = "--hmac";
+		is_of_tokens |= strstr(word, "token") != NULL;
 		option = *word == '-' ? word : operand_of;
 	}
 	return words_set_password(w);
@@ -94,7 +98,7 @@ static bool words_have_secret(struct arena *a, const struct shell_words *w)
 
 bool secret_in_line(const char *line)
 {
-	bool has_secret = setting_names_secret(line) || has_url_with_login(line);
+	bool has_secret = setting_mentions_secret(line) || has_url_with_login(line);
 	struct arena a;
 
 	arena_init(&a);

@@ -5,6 +5,7 @@
 #include "base/redact.h"
 #include "client/config/librdkafka.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 bool setting_is_of_service(const char *key)
@@ -14,18 +15,27 @@ bool setting_is_of_service(const char *key)
 	       strncmp(key, "config.providers.", 17) == 0;
 }
 
-bool setting_names_secret(const char *text)
+bool setting_mentions_secret(const char *text)
 {
-	static const char *const names[] = {
-		"password",     "passwd",       "passphrase",  "--pass",      "secret",
-		"token",        "--hmac",       "jaas",        "user.info",   "registry-user",
-		"connect-user", "keystore.key", "private.key", "private key", "key.pem"};
-	size_t len = strlen(text);
+	static const char *const marks[] = {
+		"password",      "passwd",       "passphrase",  "secret",      "--pass",
+		"jaas.config",   "keystore.key", "private.key", "private key", "user.info",
+		"registry-user", "connect-user", "--hmac"};
 
-	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		if (strcasestr(text, names[i]))
+	for (size_t i = 0; i < ARRAY_LEN(marks); i++)
+		if (strcasestr(text, marks[i]))
 			return true;
-	return len >= strlen("pass") && strcasecmp(text + len - strlen("pass"), "pass") == 0;
+	return false;
+}
+
+bool setting_names_secret(const char *name)
+{
+	static const char *const patterns[] = {"*token*", "*jaas*", "*key.pem*", "*pass"};
+
+	for (size_t i = 0; i < ARRAY_LEN(patterns); i++)
+		if (fnmatch(patterns[i], name, FNM_CASEFOLD) == 0)
+			return true;
+	return setting_mentions_secret(name);
 }
 
 static bool key_is_secret(const char *key)

@@ -138,6 +138,16 @@ static void test_suggestions_and_histories_hide_the_same_secrets(void **state UN
 	expect("users passwd u --password-file f", "users alter u --password-file f");
 }
 
+static void test_histories_keep_common_words(void **state UNUSED)
+{
+	assert_false(secret_in_line("{\"max_tokens\": 5}"));
+	assert_false(secret_in_line("\\topic device-tokens"));
+	assert_false(secret_in_line("\\tokens describe"));
+	assert_false(secret_in_line("\\key compass"));
+	assert_true(secret_in_line("\\headers token=x"));
+	assert_true(secret_in_line("\\tokens expire x"));
+}
+
 static void test_only_exact_synonyms_of_reads_are_run(void **state UNUSED)
 {
 	assert_true(expect("tail t -n5 -f -b h:1", "consumer t --tail 5 --follow -b h:1"));
@@ -168,6 +178,7 @@ int main(void)
 		cmocka_unit_test(test_no_more_is_destroyed_than_was_asked_for),
 		cmocka_unit_test(test_an_example_that_drops_options_changes_nothing),
 		cmocka_unit_test(test_suggestions_and_histories_hide_the_same_secrets),
+		cmocka_unit_test(test_histories_keep_common_words),
 		cmocka_unit_test(test_only_exact_synonyms_of_reads_are_run),
 		cmocka_unit_test(test_values_are_quoted_and_not_rewritten),
 	};
