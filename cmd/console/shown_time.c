@@ -72,6 +72,8 @@ int shown_time_parse(struct arena *a, const char *text, int64_t now_ms, struct p
 	struct zoneless zoneless;
 
 	*note = NULL;
+	if (fnmatch("[0-9]:[0-9][0-9]*", time, 0) == 0)
+		time = arena_printf(a, "0%s", time);
 	if (fnmatch("[0-9][0-9]:*", time, 0) == 0)
 		return time_of_day_parse(a, time, now_ms, out, note, err);
 	if (zoneless_parse(a, text, &zoneless))

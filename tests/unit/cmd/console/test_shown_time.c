@@ -56,6 +56,7 @@ static void test_a_time_without_a_zone_is_echoed(void **state UNUSED)
 	use_zone("EAST-2");
 	assert_string_equal(expect(&a, "05:00", NOW_MS, NOW_MS),
 			    "05:00 is read as local time: 2026-10-25T05:00:00+02:00");
+	assert_non_null(expect(&a, "5:00", NOW_MS, NOW_MS));
 	assert_non_null(strstr(expect(&a, "@2026-10-25 03:00", NOW_MS, NOW_MS), "read as UTC"));
 	arena_fini(&a);
 }
