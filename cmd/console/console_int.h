@@ -65,6 +65,8 @@ struct visit {
 	struct visit *next; /* selected earlier; NULL for the first topic */
 	const char *topic;
 	struct registry_args formats; /* when it was left */
+	/* The formats given for another topic. Compared by address, as one may be typed again. */
+	const char *inherited[SERDE_VALUE + 1];
 	struct map shown_keys;
 };
 
@@ -198,7 +200,7 @@ MUST_USE int session_use_group(struct console *c, const char *group, struct err 
 /* ---- topic_format.c ---- */
 
 /* Gives the display the formats and schemas for the topic that is about to be selected. */
-MUST_USE int topic_format_switch(struct console *c, const struct visit *to, struct err *err);
+MUST_USE int topic_format_switch(struct console *c, struct visit *to, struct err *err);
 /* The command line's, as far as they apply to the selected topic. */
 struct registry_args topic_format_defaults(const struct console *c);
 /* Asks the registry for the topic's subjects. A failure is only warned of. */

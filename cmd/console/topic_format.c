@@ -4,7 +4,10 @@
  *	a subject exists, but only plain data was read	plain text, with a warning
  *	a subject exists				its latest schema
  *	data with a schema id was read			refused
- *	otherwise					plain text */
+ *	otherwise					plain text
+ *
+ * A given format follows the user to other topics, but the permission to store plain text among
+ * serialized records does not. */
 #include "cmd/console/console_int.h"
 
 #include "schema/config.h"
@@ -19,24 +22,16 @@ static const char *const part_names[] = {[SERDE_KEY] = "key", [SERDE_VALUE] = "v
 
 /* ---- Given formats ------------------------------------------------------------------------ */
 
-/* A schema belongs to one topic, and so does the permission to send plain text. */
-static bool is_topic_specific(const char *format, const char *schema)
-{
-	return schema || (format && word_in("string json", format, strlen(format)));
-}
-
-/* `carried`, with its topic-specific settings replaced by those of `own`. */
+/* A schema belongs to one topic: gives `carried`, with its schemas replaced by those of `own`. */
 static struct registry_args formats_merge(struct registry_args carried,
 					  const struct registry_args *own)
 {
-	if (is_topic_specific(carried.key_format, carried.key_schema) ||
-	    is_topic_specific(own->key_format, own->key_schema)) {
+	if (carried.key_schema || own->key_schema) {
 		carried.key_format = own->key_format;
 		carried.key_schema = own->key_schema;
 		carried.key_message = own->key_message;
 	}
-	if (is_topic_specific(carried.value_format, carried.value_schema) ||
-	    is_topic_specific(own->value_format, own->value_schema)) {
+	if (carried.value_schema || own->value_schema) {
 		carried.value_format = own->value_format;
 		carried.value_schema = own->value_schema;
 		carried.value_message = own->value_message;
@@ -45,7 +40,7 @@ static struct registry_args formats_merge(struct registry_args carried,
 	return carried;
 }
 
-int topic_format_switch(struct console *c, const struct visit *to, struct err *err)
+int topic_format_switch(struct console *c, struct visit *to, struct err *err)
 {
 	struct console_args args = c->display->args;
 
@@ -54,6 +49,12 @@ int topic_format_switch(struct console *c, const struct visit *to, struct err *e
 		return 0;
 	c->visit->formats = args.registry;
 	args.registry = formats_merge(args.registry, &to->formats);
+	for (enum serde_part part = SERDE_KEY; part <= SERDE_VALUE; part++) {
+		const char *format = serde_format(&args.registry, part);
+
+		if (format != serde_format(&to->formats, part))
+			to->inherited[part] = format;
+	}
 	return display_configure(c, &args, err);
 }
 
@@ -71,6 +72,16 @@ const char *topic_format_given(const struct console *c, enum serde_part part)
 	return str_is(str_of(format), SERDE_AUTO) ? NULL : format;
 }
 
+/* Whether a format was given that applies whatever the topic holds. */
+static bool topic_format_is_forced(const struct console *c, enum serde_part part)
+{
+	const char *format = topic_format_given(c, part);
+
+	if (format && format == c->visit->inherited[part])
+		return !word_in("string json", format, strlen(format));
+	return format != NULL;
+}
+
 /* ---- Learned formats ---------------------------------------------------------------------- */
 
 static int subject_look_up(struct console *c, struct schemas *schemas, enum serde_part part,
@@ -82,7 +93,7 @@ static int subject_look_up(struct console *c, struct schemas *schemas, enum serd
 	const char *subject = arena_printf(&c->scratch, "%s-%s", c->topic, part_names[part]);
 	const struct schema *schema;
 
-	if (topic_format_given(c, part))
+	if (topic_format_is_forced(c, part))
 		return 0;
 
 	int rc = schemas_by_subject(schemas, subject, "latest", &schema, err);
@@ -138,14 +149,16 @@ void topic_format_observe(struct console *c, const struct record *record)
 	}
 }
 
+static const char *part_format_learned(const struct part_format *p)
+{
+	return p->has_plain && !p->has_schema ? NULL : p->of_subject;
+}
+
 const char *topic_format_of(const struct console *c, enum serde_part part)
 {
-	const struct part_format *p = &c->format.parts[part];
 	const char *given = topic_format_given(c, part);
 
-	if (given)
-		return given;
-	return p->has_plain && !p->has_schema ? NULL : p->of_subject;
+	return given ? given : part_format_learned(&c->format.parts[part]);
 }
 
 int topic_format_choose(struct console *c, enum serde_part part, const char **format,
@@ -154,16 +167,23 @@ int topic_format_choose(struct console *c, enum serde_part part, const char **fo
 	struct part_format *p = &c->format.parts[part];
 	const char *name = part_names[part];
 
+	*format = topic_format_given(c, part);
+	if (topic_format_is_forced(c, part))
+		return 0;
 	/* The subject may be newer than the last lookup, or the registry may be back. */
-	if (!topic_format_of(c, part) && (p->has_schema || !c->format.is_rechecked)) {
+	if (!part_format_learned(p) && (p->has_schema || !c->format.is_rechecked)) {
 		c->format.is_rechecked = true;
 		topic_format_look_up(c);
 	}
-	*format = topic_format_of(c, part);
-	if (*format)
+
+	const char *learned = part_format_learned(p);
+
+	if (learned && !*format) {
+		*format = learned;
 		return 0;
+	}
 	/* Decoded records look like plain JSON, which the topic's consumers could not read. */
-	if (p->has_schema)
+	if (learned || p->has_schema)
 		return err_set(err, E_INVALID,
 			       "the topic's %ss have a schema: use \\format --%s-format registry "
 			       "(or string, for plain text)",

@@ -87,6 +87,20 @@ session()
 	enter '\tail' '0@0*1 match'
 }
 
+@test "console: a plain format follows to other topics, but does not override their schema" {
+	schemas
+	k topics create "$T-b" "$T-c" --partitions 1 --wait
+	"$KAVKA_BIN" registry register "$T-c-value" a.avsc
+	console --value-format json
+	enter "\\topic $T-b" '' "$P-b (json)>"
+	enter tea 'invalid JSON' '> tea'
+	enter 1 '0@0 1'
+	enter "\\topic $T-c" '' "$P-c (json)>"
+	enter 2 'have a schema' '> 2'
+	pastes "$(printf '%s\n' '\format --value-format json' "\\topic $T" "\\topic $T-c" 3)"$'\n'
+	sees_like '*0@0 3*>'
+}
+
 @test "console: an address is shown, edited and sought" {
 	k topics create "$T-b" --partitions 2 --wait
 	k producer "$T-b" --partition 1 --key-format hex --key ff00 -H a=1 -H a=2 <<<tea
