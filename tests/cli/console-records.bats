@@ -52,7 +52,8 @@ session()
 
 @test "console: random sessions in an 8-bit locale" {
 	localedef -i de_DE -f ISO-8859-1 ./latin1
-	session 5 latin-1 LOCPATH="$PWD" LANG=latin1
+	# glibc's newlocale() leaks its copy of LOCPATH.
+	session 5 latin-1 LOCPATH="$PWD" LANG=latin1 ASAN_OPTIONS="${ASAN_OPTIONS-}:detect_leaks=0"
 }
 
 @test "console: plain records or an unavailable registry cause a warning" {
