@@ -377,7 +377,7 @@ static bool line_only_reads(const struct line *l, const struct run *run)
 {
 	/* With --tail it ignores a configured group, and creates no topic. */
 	if (strcmp(l->words.items[0], "consumer") == 0)
-		return opt_given(run, "tail") && !opt_given(run, "group");
+		return opt_given(run, "tail") && opt_given_count(run, "group exec") == 0;
 	for (size_t i = 0; i < ARRAY_LEN(reading_starts); i++)
 		if (line_matches(l, 0, reading_starts[i], &(struct words){0}))
 			return true;

@@ -156,6 +156,7 @@ static void test_only_exact_synonyms_of_reads_are_run(void **state UNUSED)
 	assert_true(expect("topics -o json", "topics --json"));
 	assert_false(expect("tail t -g g", "consumer t -g g"));
 	assert_false(expect("tail t -G g", "consumer t -G g --tail 10"));
+	assert_false(expect("tail t --exec true", "consumer t --exec true --tail 10"));
 	assert_false(expect("consumer t -J", "consumer t --json"));
 	assert_false(expect("lag g -t t", "groups describe g"));
 	assert_false(expect("topics lsit -o json", "topics list --json"));
