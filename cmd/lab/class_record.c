@@ -69,7 +69,7 @@ struct lab class_record_view(const struct lab *lab, const char *user)
 	return (struct lab){
 		.arena = lab->arena,
 		.name = lab->name,
-		.dir = arena_printf(lab->arena, "%s/secure/grading/%s", lab->dir, user),
+		.dir = arena_printf(lab->arena, "%s/" CLASS_GRADING_DIR "/%s", lab->dir, user),
 		.is_secure = true,
 		.student = user,
 		.servers = lab_bootstrap(lab),

@@ -11,8 +11,10 @@
 
 #include <errno.h>
 #include <libgen.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 struct sheet {
 	struct run *run;
@@ -371,7 +373,7 @@ static const char *sheet_save_dir(const struct lab *lab)
 	return lab_make_dir(dir, NULL) == 0 ? dir : lab->dir;
 }
 
-int class_sheet_save(struct run *run, const struct lab *lab, struct err *err)
+static int sheet_save(struct run *run, const struct lab *lab, struct err *err)
 {
 	static const struct lab_args no_args;
 	struct sheet s = {
@@ -398,4 +400,23 @@ int class_sheet_save(struct run *run, const struct lab *lab, struct err *err)
 	if (rc == 0)
 		output_note(run, "saved the grades in %s", path);
 	return rc;
+}
+
+/* A damaged file or a full disk is a reason to reset a lab, and must not prevent it. Renaming the
+ * class's directory reads no file and needs no space. */
+int class_sheet_save(struct run *run, const struct lab *lab, struct err *err)
+{
+	const bool was_graded = access(lab_path(lab, CLASS_GRADING_DIR), F_OK) == 0 ||
+				access(lab_path(lab, CLASS_FINAL_DIR), F_OK) == 0;
+	struct err why = {0};
+	const char *kept;
+
+	if (!was_graded || sheet_save(run, lab, &why) == 0)
+		return 0;
+	kept = class_record_new_path(lab->arena, lab_path(lab, "class"), "");
+	if (rename(lab_path(lab, "secure"), kept) < 0)
+		return err_sys(err, -errno, "%s", kept);
+	output_warn(run, "cannot save the gradebook: %s", err_message(&why));
+	output_warn(run, "the files with the grades and credentials are kept in %s", kept);
+	return 0;
 }

@@ -50,8 +50,28 @@ SECURE=state/kavka/labs/lab/secure
 	sed -i s/failed/flailed/ $SECURE/final/hw.json
 	run -1 kavka lab grade hw
 	out_has "hw.json: the grade of ben is invalid"
-	run -1 kavka lab reset
-	[ -f $SECURE/final/hw.json ]
+	run -0 kavka lab reset --quiet
+	[ -f "${output##* }/final/hw.json" ]
+}
+
+@test "grades: reset deletes a lab with a damaged roster, and keeps the files of any grades" {
+	local kept
+
+	class_of ann
+	ham_steps t | assign hw
+	kavka producer ann.t --value ham
+	sheet_is "ann=2" hw
+	echo damaged >>$SECURE/students.properties
+	run -0 kavka lab reset --quiet
+	out_has "expected USER=PASSWORD NAME"
+	kept=${output##* }
+	[ "$(echo "$PWD"/state/kavka/labs/lab/*)" = "$kept" ]
+	[ "$(stat -c %a "$kept")" = 700 ]
+	class_of ben
+	echo damaged >>$SECURE/students.properties
+	run -0 kavka lab reset --quiet
+	out ""
+	[ "$(find "$kept" -name '*.passed' | wc -l)" = 2 ]
 }
 
 @test "grades: a check that could not run freezes nothing, but an expected denial counts" {

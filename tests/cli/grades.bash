@@ -16,7 +16,7 @@ setup()
 
 teardown()
 {
-	[ ! -d state/kavka/labs/lab ] || kavka lab down --quiet
+	[ ! -f state/kavka/labs/lab/lab.properties ] || kavka lab down --quiet
 }
 
 kavka()
