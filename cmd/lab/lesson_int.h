@@ -139,6 +139,7 @@ struct lesson_line {
 	bool is_teachers;  /* it acts on the lab or on the whole cluster */
 	bool is_query;     /* see lesson_policy_is_query() */
 	bool is_apache;    /* it has the name of Apache's tool */
+	bool reads_stored; /* a consumer that starts before the end */
 
 	bool is_foreign;      /* argv[0] is a program other than kavka */
 	const char *dir;      /* the working directory; NULL: ours */
@@ -154,7 +155,7 @@ MUST_USE int lesson_line_parse(struct lesson_line *out, struct arena *a, const s
  * the generated group that it leaves behind, and deprecation notices, which go to stdout. With
  * `wants_failure`, a producer gives up sooner. */
 void lesson_line_adapt_to_check(struct lesson_line *line, bool wants_failure, struct arena *a);
-/* Makes a consumer that starts at the beginning read exactly the records that exist: it neither
+/* Makes a consumer that starts before the end read exactly the records that exist: it neither
  * waits for more, nor takes a slow broker for the end. Apache's would still wait for a missing
  * topic: for that, returns the `argv` of a command that fails with EXIT_NOT_FOUND. Else NULL. */
 const char **lesson_line_bound(struct lesson_line *line, struct arena *a);

@@ -376,6 +376,24 @@ static bool producer_needs_limit(const struct invocation *in, const struct words
 	return true;
 }
 
+static bool consumer_reads_stored(const struct invocation *in, const struct words *w)
+{
+	if (strcmp(in->top, "consumer") != 0)
+		return false;
+	if (opt_given_count(&in->run, "from-beginning since") > 0)
+		return true;
+	for (unsigned i = in->first_arg; i < w->count; i++) {
+		const char *equals = strrchr(w->items[i], '=');
+		const char *value = equals ? equals + 1 : w->items[i];
+		const char *option = w->items[equals ? i : i - 1];
+
+		if (word_in("--offset -o", option, strcspn(option, "=")) &&
+		    word_in("end latest", value, strlen(value)))
+			return false;
+	}
+	return opt_given(&in->run, "offset");
+}
+
 /* Completes the line of a command that the policy allows. */
 static int invocation_build(struct lesson_line *out, const struct invocation *in,
 			    const struct words *w, const struct lab *lab, struct err *err)
@@ -390,6 +408,7 @@ static int invocation_build(struct lesson_line *out, const struct invocation *in
 	out->is_teachers = word_in(teachers, in->top, strlen(in->top));
 	out->is_query = lesson_policy_is_query(&in->run, in->name);
 	out->is_apache = in->run.is_apache;
+	out->reads_stored = consumer_reads_stored(in, w);
 	/* The command would otherwise use the registry of the environment or the profile. */
 	if (needs_registry && lab && !lab->registry_port)
 		return err_set(err, E_USAGE, "the lab has no schema registry%s",
@@ -533,8 +552,7 @@ const char **lesson_line_bound(struct lesson_line *line, struct arena *a)
 {
 	const char **argv = line->argv, **probe;
 
-	if (!word_in("consumer kafka-console-consumer", argv[1], strlen(argv[1])) ||
-	    !argv_has(argv, "--from-beginning beginning earliest"))
+	if (!line->reads_stored)
 		return NULL;
 	line->argv = argv_with_exit(a, argv, "--timeout-ms", false);
 	if (!line->is_apache || !argv_has(argv, "--topic"))

@@ -92,15 +92,32 @@ SECURE=state/kavka/labs/lab/secure
 }
 
 @test "grades: --final neither waits for records nor takes a timeout for their end" {
+	local apache="kafka-console-consumer --topic {prefix}t --timeout-ms 1"
+
 	class_of ann ben cat
 	{
 		echo "title: Waits"
 		step "consumer {prefix}t --from-beginning --max-messages 1" "1 line"
-		step "kafka-console-consumer --topic {prefix}t --from-beginning --timeout-ms 1" "1 line"
+		step "$apache --from-beginning" "1 line"
+		step "consume {prefix}t --offset=earliest --timeout-ms 1" "1 line"
+		step "consumer {prefix}t --since 1h --timeout-ms 1" "1 line"
+		step "$apache --partition 0 --offset 0" "1 line"
 	} >hw.txt
-	kavka producer ann.t --value ham
+	kavka producer ann.t --partition 0 --value ham
 	kavka topics create ben.t --wait
-	sheet_is "ann=2! ben=0! cat=0!" hw.txt --final
+	sheet_is "ann=5! ben=0! cat=0!" hw.txt --final
+}
+
+@test "grades: --final lets a consumer that starts at the end wait for a running producer" {
+	class_of ann
+	echo "title: Live" >hw.txt
+	step "consumer {prefix}t --offset end --max-messages 1" "1 line" >>hw.txt
+	kavka topics create ann.t --wait
+	sheet hw.txt --final >result 3>&- &
+	while kill -0 $! 2>/dev/null; do
+		kavka producer ann.t --value ham
+	done
+	[ "$(cat result)" = "ann=1!" ]
 }
 
 @test "grades: a check counts all of a large output, or is not judged" {
