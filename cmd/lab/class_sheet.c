@@ -40,6 +40,12 @@ static void lessons_add(struct class_lessons *lessons, struct arena *a, const ch
 	class_lessons_append(lessons, a, name);
 }
 
+/* week-2 before week-10. */
+static int lessons_order(const void *a, const void *b)
+{
+	return strverscmp(*(const char *const *)a, *(const char *const *)b);
+}
+
 /* Adds the lessons that have final grades, and for a gradebook those with recorded passes. */
 static int sheet_stored_lessons(const struct sheet *s, struct class_lessons *lessons,
 				struct err *err)
@@ -52,7 +58,8 @@ static int sheet_stored_lessons(const struct sheet *s, struct class_lessons *les
 	for (unsigned i = 0; i < found.count; i++)
 		lessons_add(lessons, s->lab->arena, found.items[i]);
 	if (lessons->count > 0)
-		qsort((void *)lessons->items, lessons->count, sizeof(*lessons->items), text_order);
+		qsort((void *)lessons->items, lessons->count, sizeof(*lessons->items),
+		      s->format == GRADE_GRADEBOOK ? lessons_order : text_order);
 	return rc;
 }
 

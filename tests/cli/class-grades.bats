@@ -150,16 +150,16 @@ SECURE=state/kavka/labs/lab/secure
 }
 
 @test "grades: the gradebook has a column for each lesson, and reset saves it privately" {
-	local expected='user,name,"ID","one (out of 2)","two (out of 2)"
+	local expected='user,name,"ID","hw2 (out of 2)","hw10 (out of 2)"
 ann,"Ann","1001",2,0
 ben,"Ben","1002",0,2'
 
 	class_of Name,ID Ann,1001 Ben,1002
-	ham_steps a | assign one
-	ham_steps b | assign two
+	ham_steps a | assign hw2
+	ham_steps b | assign hw10
 	kavka producer ann.a --value ham
 	kavka producer ben.b --value ham
-	kavka lab grade one --final
+	kavka lab grade hw2 --final
 	[ "$(kavka lab grade --output gradebook)" = "$expected" ]
 	kavka lab down
 	run -0 --separate-stderr kavka lab reset
