@@ -2,7 +2,7 @@
 
 import re
 
-ENTRY = re.compile(r"(\S+): (?:corrected|text): .+((?:\n-.*)+)((?:\n\+.*)*)")
+ENTRY = re.compile(r"(\S+): (?:added|corrected|text): .+((?:\n-.*)+)((?:\n\+.*)*)")
 
 
 def without_signs(lines):
