@@ -7,6 +7,7 @@
 #include "base/java_regex.h"
 #include "base/mem.h"
 #include "output/print.h"
+#include "wire/topic_name.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -76,13 +77,17 @@ int exec_check(const struct run *run, const struct consumer_args *args, struct e
 	/* An unset shell variable would succeed for every record. */
 	if (args->exec[strspn(args->exec, " \t\n")] == '\0')
 		return err_set(err, E_USAGE, "--exec is empty");
+	/* The shell's status would blame each record in turn. */
+	if (exec_shell_has_syntax_error(args->exec))
+		return err_set(err, E_USAGE, "--exec is not a valid command for /bin/sh");
 	if (str_is(output, "csv") || str_is(output, "table"))
 		return err_set(err, E_USAGE, "--exec cannot be combined with --output %s",
 			       args->output.format);
 	if (!args->dead_letter)
 		return 0;
-	if (!*args->dead_letter)
-		return err_set(err, E_USAGE, "--dead-letter is empty");
+	if (!topic_name_is_valid(str_of(args->dead_letter)))
+		return err_set(err, E_USAGE, "--dead-letter: invalid topic name '%s'",
+			       args->dead_letter);
 	if (args_consume(args, str_of(args->dead_letter)))
 		return err_set(err, E_USAGE,
 			       "--dead-letter: this run consumes %s, so a failed record would "

@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <sys/mman.h>
 
+#define SHELL_PATH "/bin/sh"
 /* From SIGTERM to SIGKILL. */
 #define TERMINATE_MS 2000
 
@@ -41,6 +42,19 @@ static void exec_shell_reap(uv_signal_t *handle, int number UNUSED)
 
 	if (status != E_AGAIN)
 		exec_shell_exited(s, status);
+}
+
+bool exec_shell_has_syntax_error(const char *command)
+{
+	const struct subprocess_options options = {
+		.path = SHELL_PATH,
+		.argv = (const char *[]){"sh", "-n", "-c", command, NULL},
+		.stdio = {SUBPROCESS_NULL, SUBPROCESS_NULL, STDERR_FILENO}};
+	struct subprocess child;
+	struct err ignored = {0}; /* exec_shell_start() reports it */
+
+	return subprocess_start(&child, &options, &ignored) == 0 &&
+	       subprocess_wait(child.pid, NULL) > 0;
 }
 
 int exec_shell_open(struct exec_shell *s, struct client *client, struct err *err)
@@ -87,7 +101,7 @@ int exec_shell_start(struct exec_shell *s, const char *command, struct str input
 	/* Unlike a pipe, a file is complete before the command starts, and need not be read. */
 	int fd = memory_file(input.data, input.len);
 	const struct subprocess_options options = {
-		.path = "/bin/sh",
+		.path = SHELL_PATH,
 		.argv = (const char *[]){"sh", "-c", command, NULL},
 		.unset_prefix = EXEC_KEY_VARIABLE "=",
 		.env = env,

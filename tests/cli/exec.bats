@@ -193,6 +193,13 @@ END
 	run -2 kavka share-consumer "$T" --exec true
 }
 
+@test "exec: a syntax error or an invalid dead-letter topic is refused before any record" {
+	run -2 each 'echo "unclosed' --dead-letter "$T.dead"
+	run -2 each true --dead-letter 'a b'
+	run -0 each 'touch ran; exit 2'
+	[ ! -e ran ]
+}
+
 @test "exec: the console cannot pass it" {
 	numbers 1
 	terminal new-session -d -x 200 "$KAVKA_BIN" console "$T" -b "$BROKER" 3>&-
