@@ -485,6 +485,8 @@ static int cat_all(struct cat *c)
 	free(dirs.items);
 	caveats_report_csv(c->run, c->decoding.formatter.csv);
 	caveats_report_times(c->run, &c->times);
+	if (!opt_given(c->run, "isolation-level"))
+		caveats_report_aborted(c->run, c->aborted_count);
 	if (code == EXIT_OK && c->problem < 0)
 		code = c->printed_count > 0 ? EXIT_PARTIAL : EXIT_FAILED;
 	return code;

@@ -332,6 +332,8 @@ static bool is_visible(const struct cat_read *r, const struct batch *b)
 
 static int read_next(struct cat_read *r, struct segment_file *f, struct err *err)
 {
+	struct cat *c = r->c;
+	uint64_t printed_before = c->printed_count;
 	struct batch b;
 	int rc = segment_file_next_header(f, &b, err);
 
@@ -362,6 +364,8 @@ static int read_next(struct cat_read *r, struct segment_file *f, struct err *err
 			       ") fails its CRC check",
 			       f->path, f->batch_pos, b.base_offset);
 	rc = is_visible(r, &b) ? read_batch(r, &b, err) : 0;
+	c->aborted_count += cat_txns_add_printed(&r->printed_txns, &b,
+						 (int64_t)(c->printed_count - printed_before));
 	if (rc < 0 && !err->text[0])
 		err_set(err, rc,
 			"%s: the records of the batch at position %" PRId64 " (base offset %" PRId64
@@ -495,4 +499,5 @@ void cat_partition(struct cat *c, const struct cat_partition *p)
 		note_held(&r);
 	free(r.paths);
 	cat_txns_fini(&r.txns);
+	cat_txns_fini(&r.printed_txns);
 }

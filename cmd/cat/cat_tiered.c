@@ -146,7 +146,7 @@ static void note_aborted(void *ctx, int64_t producer_id, int64_t first_offset, i
 
 	if (last_offset >= r->from && first_offset < r->end)
 		cat_txns_add_aborted(&r->txns,
-				     (struct cat_txn){producer_id, first_offset, last_offset});
+				     (struct cat_txn){producer_id, first_offset, last_offset, 0});
 }
 
 /* Collects the aborted transactions from the indexes. The outcome of a transaction is unknown if
@@ -320,4 +320,5 @@ void cat_tiered_partition(struct cat *c, const struct cat_partition *p)
 	}
 	tiered_partition_fini(&t.log);
 	cat_txns_fini(&t.r.txns);
+	cat_txns_fini(&t.r.printed_txns);
 }

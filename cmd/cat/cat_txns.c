@@ -59,6 +59,19 @@ void cat_txns_add(struct cat_txns *t, const struct batch *b)
 	}
 }
 
+int64_t cat_txns_add_printed(struct cat_txns *t, const struct batch *b, int64_t count)
+{
+	if (b->magic < BATCH_MAGIC || !batch_is_transactional(b))
+		return 0;
+	cat_txns_add(t, b);
+
+	struct cat_txn *txn = txns_open(t, b->producer_id);
+
+	if (txn)
+		txn->printed_count += count;
+	return t->aborted_count > 0 ? t->aborted[--t->aborted_count].printed_count : 0;
+}
+
 void cat_txns_abort_open(struct cat_txns *t)
 {
 	while (t->open_count > 0) {

@@ -639,7 +639,7 @@ static int consuming_end(struct consuming *k, int rc, const struct err *err)
 	}
 	caveats_report_csv(k->run, k->decoding.formatter.csv);
 	caveats_report_times(k->run, &k->plan.times);
-	explain_aborted(k);
+	caveats_report_aborted(k->run, k->aborted_count);
 	if (rc == 0 || k->is_idle)
 		explain_empty(k);
 	if (k->is_partial)

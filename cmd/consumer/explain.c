@@ -69,15 +69,6 @@ void explain_empty(const struct consuming *k)
 			    args->from.value, args->from.value);
 }
 
-void explain_aborted(const struct consuming *k)
-{
-	if (k->aborted_count > 0)
-		output_warn(k->run,
-			    "printed at least %" PRId64 " record%s of aborted transactions; "
-			    "--isolation-level read_committed leaves them out",
-			    k->aborted_count, k->aborted_count == 1 ? "" : "s");
-}
-
 void explain_unread(const struct consuming *k)
 {
 	if (!k->args->policy->explains_output || !k->plan.group || !k->plan.commits || k->exec ||

@@ -123,6 +123,17 @@ selects()
 	[[ $output != *aborted* ]]
 }
 
+@test "aborted records: cat reports them too" {
+	local dir=$BATS_TEST_DIRNAME/dump/lecture-0
+
+	run -0 --separate-stderr "$KAVKA_BIN" cat "$dir"
+	err_has "warning: printed at least 1 record of aborted transactions"
+	for option in --grep=committed --offset=7 --isolation-level=read_{un,}committed; do
+		run -0 --separate-stderr "$KAVKA_BIN" cat "$dir" "$option"
+		err ""
+	done
+}
+
 @test "aborted records: neither --exec nor wait --records sees them" {
 	abort_then_commit ann:cancelled bob:paid
 	kavka wait --topic "$T" --records 1

@@ -21,6 +21,15 @@ void caveats_report_times(const struct run *run, const struct time_window *times
 			    times->missed_count, times->missed_count == 1 ? "" : "s");
 }
 
+void caveats_report_aborted(const struct run *run, int64_t count)
+{
+	if (count > 0)
+		output_warn(run,
+			    "printed at least %" PRId64 " record%s of aborted transactions; "
+			    "--isolation-level read_committed leaves them out",
+			    count, count == 1 ? "" : "s");
+}
+
 void caveats_report_csv(const struct run *run, struct csv_format *csv)
 {
 	const char *columns = csv_format_warning(csv);

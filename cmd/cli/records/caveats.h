@@ -19,6 +19,8 @@ struct csv_format;
 
 /* Timestamps that are out of order across a bound. */
 void caveats_report_times(const struct run *run, const struct time_window *times);
+/* Printed records of aborted transactions. */
+void caveats_report_aborted(const struct run *run, int64_t count);
 /* Columns that no record had, and tombstones. `csv` may be NULL. */
 void caveats_report_csv(const struct run *run, struct csv_format *csv);
 
