@@ -426,6 +426,12 @@ int http_client_send(struct http_client *client, const struct http_request *requ
 	CURLcode code = lib.curl_easy_perform(curl);
 	long sent_bytes = 0;
 
+	/* A malformed $SSL_CERT_FILE must not disable the system's CAs. */
+	if (code == CURLE_SSL_CACERT_BADFILE && !request->stores.trusted) {
+		lib.curl_easy_setopt(curl, CURLOPT_CAINFO_BLOB, NULL);
+		lib.curl_easy_setopt(curl, CURLOPT_PROXY_CAINFO_BLOB, NULL);
+		code = lib.curl_easy_perform(curl);
+	}
 	lib.curl_easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &sent_bytes);
 	if (code == CURLE_OK)
 		lib.curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &result->status);
