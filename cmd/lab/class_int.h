@@ -39,8 +39,8 @@
 #define CLASS_CLIENT "client"
 #define CLASS_AUTHORITY_FILE "ca.pem"
 #define CLASS_ADMIN_TIMEOUT_MS 30000
-/* The final grades of each lesson, in the teacher's directory. */
 #define CLASS_GRADING_DIR "secure/grading"
+/* The final grades of each lesson, in the teacher's directory. */
 #define CLASS_FINAL_DIR "secure/final"
 #define CLASS_FINAL_SUFFIX ".json"
 

@@ -43,7 +43,16 @@ static void lessons_add(struct class_lessons *lessons, struct arena *a, const ch
 /* week-2 before week-10. */
 static int lessons_order(const void *a, const void *b)
 {
-	return strverscmp(*(const char *const *)a, *(const char *const *)b);
+	const char *x = *(const char *const *)a, *y = *(const char *const *)b;
+
+	for (;; x++, y++) {
+		size_t x_digits = strspn(x, "0123456789"), y_digits = strspn(y, "0123456789");
+
+		if (x_digits > 0 && y_digits > 0 && x_digits != y_digits)
+			return x_digits < y_digits ? -1 : 1;
+		if (*x != *y || !*x)
+			return strcmp(x, y);
+	}
 }
 
 /* Adds the lessons that have final grades, and for a gradebook those with recorded passes. */
