@@ -166,27 +166,22 @@ static bool is_known(const struct acl *a)
 	       (a->permission == ACL_DENY || a->permission == ACL_ALLOW);
 }
 
-static void take_rules(struct acls *acls, const struct image *image)
+static void take_rules(struct acls *acls, const struct acl *items, size_t count)
 {
-	size_t count = 0;
-
-	for (const struct image_acl *a = image_acl_next(image, NULL); a;
-	     a = image_acl_next(image, a))
-		count++;
 	acls->rules = arena_array(&acls->arena, count, sizeof(*acls->rules));
-	for (const struct image_acl *a = image_acl_next(image, NULL); a;
-	     a = image_acl_next(image, a)) {
+	for (size_t i = 0; i < count; i++) {
+		const struct acl *a = &items[i];
 		struct rule *rule = &acls->rules[acls->rule_count];
 
-		if (!is_known(&a->acl))
+		if (!is_known(a))
 			continue;
 		acls->rule_count++;
-		rule->acl = a->acl;
-		rule->acl.name = str_dup(&acls->arena, a->acl.name);
-		rule->acl.principal = str_dup(&acls->arena, a->acl.principal);
-		rule->acl.host = str_dup(&acls->arena, a->acl.host);
-		rule->covers = covered(&a->acl);
-		rule->has_range = acl_range_parse(&rule->range, a->acl.host) == 0;
+		rule->acl = *a;
+		rule->acl.name = str_dup(&acls->arena, a->name);
+		rule->acl.principal = str_dup(&acls->arena, a->principal);
+		rule->acl.host = str_dup(&acls->arena, a->host);
+		rule->covers = covered(a);
+		rule->has_range = acl_range_parse(&rule->range, a->host) == 0;
 	}
 	if (acls->rule_count > 1)
 		qsort(acls->rules, acls->rule_count, sizeof(*acls->rules), rule_compare);
@@ -196,6 +191,22 @@ static _Atomic uint64_t last_number;
 
 const struct acls *acls_new(const struct image *image)
 {
+	const struct acls *acls;
+	struct acl *items = NULL;
+	size_t count = 0, cap = 0;
+
+	for (const struct image_acl *a = image_acl_next(image, NULL); a;
+	     a = image_acl_next(image, a)) {
+		items = grow_array(items, count, &cap, sizeof(*items));
+		items[count++] = a->acl;
+	}
+	acls = acls_new_from(items, count);
+	free(items);
+	return acls;
+}
+
+const struct acls *acls_new_from(const struct acl *items, size_t count)
+{
 	struct acls *acls = xcalloc(1, sizeof(*acls));
 	struct acl_name *names, *last = NULL;
 	int8_t type = 0;
@@ -203,7 +214,7 @@ const struct acls *acls_new(const struct image *image)
 	atomic_init(&acls->ref_count, 1);
 	acls->number = atomic_fetch_add(&last_number, 1) + 1;
 	arena_init(&acls->arena);
-	take_rules(acls, image);
+	take_rules(acls, items, count);
 	names = arena_array(&acls->arena, acls->rule_count, sizeof(*names));
 	for (uint32_t i = 0; i < acls->rule_count; i++) {
 		const struct acl *acl = &acls->rules[i].acl;
@@ -374,6 +385,17 @@ static void ask_all(struct question *q, enum acl_resource type, struct str name)
 		ask(q, n->literal, n->prefixed);
 }
 
+struct acl_verdict acls_judge(const struct acls *acls, const struct acl_client *client,
+			      enum acl_operation operation, enum acl_resource type, struct str name)
+{
+	struct question q = {.acls = acls, .client = client, .operation = 1u << operation};
+
+	ask_all(&q, type, name);
+	return (struct acl_verdict){.is_allowed = q.allows && !q.denies,
+				    .has_acls = q.has_acls,
+				    .by = q.denies ? q.denies : q.allows};
+}
+
 static bool is_super_user(const struct authorizer *a, struct str principal)
 {
 	for (size_t i = 0; i < a->super_user_count; i++)
@@ -386,18 +408,15 @@ struct acl_verdict authorizer_judge(const struct authorizer *a, const struct acl
 				    const struct acl_client *client, enum acl_operation operation,
 				    enum acl_resource type, struct str name)
 {
-	struct question q = {.acls = acls, .client = client, .operation = 1u << operation};
+	struct acl_verdict verdict;
 
 	if (is_super_user(a, client->principal))
 		return (struct acl_verdict){.is_allowed = true};
 	if (!acls)
 		return (struct acl_verdict){.is_allowed = false};
-	ask_all(&q, type, name);
-	if (q.denies)
-		return (struct acl_verdict){.by = q.denies};
-	if (q.allows)
-		return (struct acl_verdict){.is_allowed = true, .by = q.allows};
-	return (struct acl_verdict){.is_allowed = !q.has_acls && a->allows_without_acls};
+	verdict = acls_judge(acls, client, operation, type, name);
+	verdict.is_allowed |= !verdict.has_acls && a->allows_without_acls;
+	return verdict;
 }
 
 /* ---- Any resource of a type ------------------------------------------------------------------ */

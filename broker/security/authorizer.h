@@ -30,6 +30,8 @@ void authorizer_free(struct authorizer *a); /* NULL is fine */
 
 /* One reference. The image is only read. */
 const struct acls *acls_new(const struct image *image);
+/* The same from a list, which is copied. */
+const struct acls *acls_new_from(const struct acl *items, size_t count);
 const struct acls *acls_ref(const struct acls *acls);
 void acls_unref(const struct acls *acls); /* NULL is fine */
 /* A number that is unique among the indexes of this process. */
@@ -42,9 +44,14 @@ struct acl_client {
 
 struct acl_verdict {
 	bool is_allowed;
+	bool has_acls;        /* some ACL was found for the resource, of any principal */
 	const struct acl *by; /* the deciding ACL; NULL: none, or a super user */
 };
 
+/* By the ACLs alone, without the authorizer's configs. */
+struct acl_verdict acls_judge(const struct acls *acls, const struct acl_client *client,
+			      enum acl_operation operation, enum acl_resource type,
+			      struct str name);
 /* `acls` NULL: they are not loaded yet, and only super users are authorized. */
 struct acl_verdict authorizer_judge(const struct authorizer *a, const struct acls *acls,
 				    const struct acl_client *client, enum acl_operation operation,
