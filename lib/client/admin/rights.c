@@ -2,7 +2,7 @@
  * topic that the principal may describe, which settles most rights. The others are probed with a
  * request that needs the right but has no effect: brokers authorize a request before they validate
  * it. Probes go to any broker instead of a coordinator, because FindCoordinator would create the
- * coordinator's topic.
+ * coordinator's topic. The exception is Delete on a group, which only its coordinator reports.
  * Source: KafkaApis.scala, ControllerApis.scala, AuthHelper.java, StandardAuthorizerData.java */
 #include "client/admin/rights.h"
 #include "client/admin/admin.h"
@@ -22,13 +22,11 @@
 #define NAMES_SHOWN_MAX 3 /* for each resource type and operation */
 #define OPERATIONS_UNKNOWN INT32_MIN
 
-enum verdict { UNKNOWN, GRANTED, DENIED };
-
 struct right {
 	struct str name; /* first, for str_order() */
 	enum acl_resource type;
 	enum acl_operation operation;
-	enum verdict verdict;
+	enum right_verdict verdict;
 };
 
 /* Rights of one resource type and operation, sorted by name. */
@@ -36,6 +34,8 @@ struct span {
 	struct right *items;
 	size_t count;
 };
+
+static const struct probe *probe_find(const struct right *right);
 
 void rights_init(struct rights *r, struct arena *arena)
 {
@@ -53,7 +53,8 @@ void rights_need(struct rights *r, enum acl_resource type, struct str name,
 		if (old)
 			memcpy(r->items, old, r->count * sizeof(*old));
 	}
-	r->items[r->count++] = (struct right){str_dup(r->arena, name), type, operation, UNKNOWN};
+	r->items[r->count++] =
+		(struct right){str_dup(r->arena, name), type, operation, RIGHT_UNKNOWN};
 }
 
 void rights_need_cluster(struct rights *r, enum acl_operation operation)
@@ -83,14 +84,22 @@ static void rights_sort_unique(struct rights *r)
 	r->count = kept;
 }
 
-static void rights_drop(struct rights *r, enum verdict verdict)
+static void rights_keep_denied(struct rights *r)
 {
 	size_t kept = 0;
 
 	for (size_t i = 0; i < r->count; i++)
-		if (r->items[i].verdict != verdict)
+		if (r->items[i].verdict == RIGHT_DENIED)
 			r->items[kept++] = r->items[i];
 	r->count = kept;
+}
+
+static struct right *rights_find(const struct rights *r, enum acl_resource type, struct str name,
+				 enum acl_operation operation)
+{
+	struct right key = {name, type, operation, RIGHT_UNKNOWN};
+
+	return bsearch(&key, r->items, r->count, sizeof(key), right_order);
 }
 
 /* The span that begins at `index`. */
@@ -121,31 +130,39 @@ static bool has_operation(int32_t operations, enum acl_operation operation)
 	return (uint32_t)operations >> operation & 1;
 }
 
-static enum verdict topic_verdict(const struct metadata_response_topic *topic, int32_t on_cluster,
-				  enum acl_operation operation)
+/* Operations without Describe mean that the broker does not report them. */
+static enum right_verdict reported_verdict(int32_t operations, enum acl_operation operation)
+{
+	if (has_operation(operations, operation))
+		return RIGHT_GRANTED;
+	return has_operation(operations, ACL_DESCRIBE) ? RIGHT_DENIED : RIGHT_UNKNOWN;
+}
+
+static enum right_verdict topic_verdict(const struct metadata_response_topic *topic,
+					int32_t on_cluster, enum acl_operation operation)
 {
 	int32_t operations = topic->topic_authorized_operations;
 
 	if (has_operation(operations, operation))
-		return GRANTED;
+		return RIGHT_GRANTED;
 	switch (operation) {
-	case ACL_CREATE: return has_operation(on_cluster, ACL_CREATE) ? GRANTED : UNKNOWN;
+	case ACL_CREATE:
+		return has_operation(on_cluster, ACL_CREATE) ? RIGHT_GRANTED : RIGHT_UNKNOWN;
 	case ACL_DESCRIBE_CONFIGS:
-	case ACL_ALTER_CONFIGS: return UNKNOWN;
+	case ACL_ALTER_CONFIGS: return RIGHT_UNKNOWN;
 	case ACL_DELETE:
 		/* Delete on the cluster is never reported. Like ClusterAction, it comes with
 		 * All. */
 		if (on_cluster == OPERATIONS_UNKNOWN ||
 		    has_operation(on_cluster, ACL_CLUSTER_ACTION))
-			return UNKNOWN;
+			return RIGHT_UNKNOWN;
 		break;
 	default: break;
 	}
-	/* Each of the remaining operations implies Describe, so a hidden topic has none of them. A
-	 * visible topic without Describe means that the broker does not report operations. */
+	/* Each of the remaining operations implies Describe, so a hidden topic has none of them. */
 	if (topic->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
-		return DENIED;
-	return has_operation(operations, ACL_DESCRIBE) ? DENIED : UNKNOWN;
+		return RIGHT_DENIED;
+	return reported_verdict(operations, operation);
 }
 
 static void rights_take_metadata(struct rights *r, const struct metadata_response *response)
@@ -153,15 +170,14 @@ static void rights_take_metadata(struct rights *r, const struct metadata_respons
 	int32_t on_cluster = response->cluster_authorized_operations;
 
 	for (enum acl_operation op = ACL_READ; op < ACL_OPERATION_COUNT; op++) {
-		struct right key = {STR_LIT(ACL_CLUSTER_NAME), ACL_CLUSTER, op, UNKNOWN};
-		struct right *found = bsearch(&key, r->items, r->count, sizeof(key), right_order);
+		struct right *found = rights_find(r, ACL_CLUSTER, STR_LIT(ACL_CLUSTER_NAME), op);
 
 		if (found && has_operation(on_cluster, op))
-			found->verdict = GRANTED;
-		key.type = ACL_TOPIC;
+			found->verdict = RIGHT_GRANTED;
+		else if (found && !probe_find(found))
+			found->verdict = reported_verdict(on_cluster, op);
 		for (int32_t i = 0; i < response->topics_count; i++) {
-			key.name = response->topics[i].name;
-			found = bsearch(&key, r->items, r->count, sizeof(key), right_order);
+			found = rights_find(r, ACL_TOPIC, response->topics[i].name, op);
 			if (found)
 				found->verdict =
 					topic_verdict(&response->topics[i], on_cluster, op);
@@ -236,13 +252,15 @@ static void *probe_create_topics(struct arena *a, struct span s)
 
 static int8_t config_type(const struct right *right)
 {
+	if (right->type == ACL_GROUP)
+		return CONFIG_RESOURCE_GROUP;
 	return right->type == ACL_TOPIC ? CONFIG_RESOURCE_TOPIC : CONFIG_RESOURCE_BROKER;
 }
 
 /* The cluster is probed through the default broker configs. */
 static struct str config_name(const struct right *right)
 {
-	return right->type == ACL_TOPIC ? right->name : STR_LIT("");
+	return right->type == ACL_CLUSTER ? STR_LIT("") : right->name;
 }
 
 static void *probe_describe_configs(struct arena *a, struct span s)
@@ -288,6 +306,7 @@ static void *probe_describe_groups(struct arena *a, struct span s)
 
 	q->groups = arena_array(a, s.count, sizeof(*q->groups));
 	q->groups_count = (int32_t)s.count;
+	q->include_authorized_operations = s.items->operation != ACL_DESCRIBE;
 	for (size_t i = 0; i < s.count; i++)
 		q->groups[i] = s.items[i].name;
 	return q;
@@ -311,6 +330,15 @@ static void *probe_end_txn(struct arena *a, struct span s)
 
 	q->transactional_id = s.items->name;
 	q->producer_id = INT64_MAX;
+	return q;
+}
+
+static void *probe_describe_transactions(struct arena *a, struct span s)
+{
+	struct describe_transactions_request *q = WIRE_NEW(a, describe_transactions_request);
+
+	q->transactional_ids = &s.items->name;
+	q->transactional_ids_count = 1;
 	return q;
 }
 
@@ -339,8 +367,23 @@ static const struct probe {
 	{ACL_GROUP, ACL_DESCRIBE, API_DESCRIBE_GROUPS, TARGET_ANY, BATCH_MAX,
 	 probe_describe_groups},
 	{ACL_GROUP, ACL_READ, API_HEARTBEAT, TARGET_ANY, 1, probe_heartbeat},
+	{ACL_GROUP, ACL_DELETE, API_DESCRIBE_GROUPS, TARGET_GROUP, 1, probe_describe_groups},
+	{ACL_GROUP, ACL_DESCRIBE_CONFIGS, API_DESCRIBE_CONFIGS, TARGET_ANY, BATCH_MAX,
+	 probe_describe_configs},
+	{ACL_GROUP, ACL_ALTER_CONFIGS, API_INCREMENTAL_ALTER_CONFIGS, TARGET_ANY, BATCH_MAX,
+	 probe_alter_configs},
 	{ACL_TRANSACTIONAL_ID, ACL_WRITE, API_END_TXN, TARGET_ANY, 1, probe_end_txn},
+	{ACL_TRANSACTIONAL_ID, ACL_DESCRIBE, API_DESCRIBE_TRANSACTIONS, TARGET_ANY, 1,
+	 probe_describe_transactions},
 };
+
+static const struct probe *probe_find(const struct right *right)
+{
+	for (size_t i = 0; i < ARRAY_LEN(probes); i++)
+		if (probes[i].type == right->type && probes[i].operation == right->operation)
+			return &probes[i];
+	return NULL;
+}
 
 struct probing {
 	const struct probe *probe;
@@ -367,7 +410,32 @@ static bool probing_make(void *ctx, size_t index, struct call *call)
 			      .api_key = p->probe->api_key,
 			      .request = p->probe->request(p->arena, probing_batch(p, index)),
 			      .timeout_ms = PROBE_TIMEOUT_MS};
+	if (p->probe->target == TARGET_GROUP) {
+		call->target.key = probing_batch(p, index).items->name;
+		/* Only these versions report the operations on a group that does not exist. */
+		call->version_min = 3;
+		call->version_max = 5;
+	}
 	return true;
+}
+
+/* Whether a probe gets this error only after it was authorized. */
+static bool follows_authorization(int error_code)
+{
+	switch (error_code) {
+	case KERR_NONE:
+	case KERR_COORDINATOR_LOAD_IN_PROGRESS:
+	case KERR_COORDINATOR_NOT_AVAILABLE:
+	case KERR_GROUP_ID_NOT_FOUND:
+	case KERR_INVALID_PARTITIONS:
+	case KERR_INVALID_PRODUCER_ID_MAPPING:
+	case KERR_NOT_COORDINATOR:
+	case KERR_TOPIC_ALREADY_EXISTS:
+	case KERR_TRANSACTIONAL_ID_NOT_FOUND:
+	case KERR_UNKNOWN_MEMBER_ID:
+	case KERR_UNKNOWN_TOPIC_OR_PARTITION: return true;
+	default: return false;
+	}
 }
 
 /* Records the error that a probe got for `name`, which a batch of one does not need. */
@@ -378,7 +446,9 @@ static void span_note(struct span s, struct str name, int error_code)
 			     : bsearch(&name, s.items, s.count, sizeof(*s.items), str_order);
 
 	if (right && error_code == denial_code(right->type))
-		right->verdict = DENIED;
+		right->verdict = RIGHT_DENIED;
+	else if (right && follows_authorization(error_code))
+		right->verdict = RIGHT_GRANTED;
 }
 
 static int probing_take(void *ctx, size_t index, const struct call *call, struct err *err)
@@ -393,8 +463,13 @@ static int probing_take(void *ctx, size_t index, const struct call *call, struct
 	const struct alter_partition_reassignments_response *reassigned = call->response;
 	const struct heartbeat_response *heartbeat = call->response;
 	const struct end_txn_response *ended = call->response;
+	const struct describe_transactions_response *transactions = call->response;
 
 	(void)err;
+	if (call->rc == E_KAFKA && call->err.kafka_error == KERR_GROUP_AUTHORIZATION_FAILED) {
+		span_note(s, STR_NULL, call->err.kafka_error); /* from FindCoordinator */
+		return 0;
+	}
 	if (call->rc < 0) {
 		p->has_failed = true;
 		return 0;
@@ -417,6 +492,13 @@ static int probing_take(void *ctx, size_t index, const struct call *call, struct
 	case API_DESCRIBE_GROUPS:
 		for (int32_t i = 0; i < groups->groups_count; i++)
 			span_note(s, groups->groups[i].group_id, groups->groups[i].error_code);
+		if (s.items->operation != ACL_DESCRIBE && s.items->verdict == RIGHT_GRANTED)
+			s.items->verdict = reported_verdict(groups->groups->authorized_operations,
+							    s.items->operation);
+		break;
+	case API_DESCRIBE_TRANSACTIONS:
+		for (int32_t i = 0; i < transactions->transaction_states_count; i++)
+			span_note(s, STR_NULL, transactions->transaction_states[i].error_code);
 		break;
 	case API_LIST_PARTITION_REASSIGNMENTS: span_note(s, STR_NULL, listed->error_code); break;
 	case API_ALTER_PARTITION_REASSIGNMENTS:
@@ -428,18 +510,25 @@ static int probing_take(void *ctx, size_t index, const struct call *call, struct
 	return 0;
 }
 
+/* Probes those rights of the span that are still unknown. */
 static int span_probe(struct span s, struct client *c, struct arena *arena, struct err *err)
 {
-	for (size_t i = 0; i < ARRAY_LEN(probes); i++) {
-		const struct probe *probe = &probes[i];
-		struct probing p = {.probe = probe, .span = s, .arena = arena};
-		struct admin_each each = {(s.count + probe->batch_max - 1) / probe->batch_max,
-					  probing_make, probing_take, &p};
+	struct probing p = {.probe = probe_find(s.items), .arena = arena};
+	struct admin_each each = {0, probing_make, probing_take, &p};
+	int rc;
 
-		if (probe->type == s.items->type && probe->operation == s.items->operation)
-			return admin_call_each(c, &each, err);
-	}
-	return 0;
+	if (!p.probe)
+		return 0;
+	p.span.items = arena_array(arena, s.count, sizeof(*s.items));
+	for (size_t i = 0; i < s.count; i++)
+		if (s.items[i].verdict == RIGHT_UNKNOWN)
+			p.span.items[p.span.count++] = s.items[i];
+	each.count = (p.span.count + p.probe->batch_max - 1) / p.probe->batch_max;
+	rc = admin_call_each(c, &each, err);
+	for (size_t i = 0, next = 0; i < s.count; i++)
+		if (s.items[i].verdict == RIGHT_UNKNOWN)
+			s.items[i] = p.span.items[next++];
+	return rc;
 }
 
 /* ---- The report ---- */
@@ -536,7 +625,7 @@ static int rights_report(const struct rights *r, struct client *c, struct arena 
 	return E_KAFKA;
 }
 
-int rights_check(struct rights *r, struct client *c, struct err *err)
+int rights_ask(struct rights *r, struct client *c, struct err *err)
 {
 	struct err failure = {0};
 	struct arena arena;
@@ -548,17 +637,32 @@ int rights_check(struct rights *r, struct client *c, struct err *err)
 	arena_init(&arena);
 	rights_sort_unique(r);
 	rc = rights_read_metadata(r, c, &arena, &failure);
-	rights_drop(r, GRANTED);
 	for (size_t i = 0; rc == 0 && i < r->count; i += s.count) {
 		s = rights_span(r, i);
 		rc = span_probe(s, c, &arena, &failure);
 	}
-	rights_drop(r, UNKNOWN);
 	if (rc < 0)
 		err_set(err, rc, "%s", err_message(&failure));
-	else if (r->count)
-		rc = rights_report(r, c, &arena, err);
-	r->count = 0;
 	arena_fini(&arena);
+	return rc;
+}
+
+enum right_verdict rights_verdict(const struct rights *r, enum acl_resource type, struct str name,
+				  enum acl_operation operation)
+{
+	const struct right *right = rights_find(r, type, name, operation);
+
+	assert(right);
+	return right->verdict;
+}
+
+int rights_check(struct rights *r, struct client *c, struct err *err)
+{
+	int rc = rights_ask(r, c, err);
+
+	rights_keep_denied(r);
+	if (rc == 0 && r->count > 0)
+		rc = rights_report(r, c, r->arena, err);
+	r->count = 0;
 	return rc;
 }

@@ -15,9 +15,9 @@
  *
  *	topic			Describe, Read, Write, Create, Alter, Delete, DescribeConfigs,
  *				AlterConfigs. Create and Delete on the cluster cover every topic.
- *	cluster			Describe, Alter, DescribeConfigs, AlterConfigs
- *	group			Describe, Read
- *	transactional id	Write
+ *	cluster			Describe, Alter, DescribeConfigs, AlterConfigs; given Describe, all
+ *	group			Describe, Read, Delete, DescribeConfigs, AlterConfigs
+ *	transactional id	Describe, Write
  *
  * Listings silently omit the topics and groups that the principal may not describe, so a check of
  * listed names says nothing about those. */
@@ -47,6 +47,14 @@ void rights_need_cluster(struct rights *r, enum acl_operation operation);
  * with an *_AUTHORIZATION_FAILED code and a message that names the missing ACLs and the
  * `kavka acls` commands that grant them. Also E_UNREACHABLE, E_AUTH and E_INTERRUPTED. */
 MUST_USE int rights_check(struct rights *r, struct client *c, struct err *err);
+
+enum right_verdict { RIGHT_UNKNOWN, RIGHT_GRANTED, RIGHT_DENIED };
+
+/* The same check, but a denial is no error, and the list stays for rights_verdict(). */
+MUST_USE int rights_ask(struct rights *r, struct client *c, struct err *err);
+/* The right must be in the list. */
+enum right_verdict rights_verdict(const struct rights *r, enum acl_resource type, struct str name,
+				  enum acl_operation operation);
 
 /* The user name that a client with these configs has in ACLs, or "NAME" if only the broker knows
  * it (certificates, Kerberos, tokens). */
