@@ -1,4 +1,4 @@
-/* acls: list, add and remove access control lists (kafka-acls). */
+/* acls: list, add, remove and check access control lists (kafka-acls). */
 #include "cmd/acls/acls_int.h"
 #include "cmd/acls/acls_undo.h"
 #include "cmd/cli/connection/connect_zookeeper.h"
@@ -13,6 +13,7 @@
 #include "output/json_out.h"
 #include "output/print.h"
 
+#include <arpa/inet.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -58,7 +59,7 @@ static const struct opt acls_opts[] = {
 	{"operation", OPT_LIST, AT(operations), .arg = "operation", .complete = COMPLETE_WORDS,
 	 .words = "All Read Write Create Delete Alter Describe ClusterAction DescribeConfigs "
 		  "AlterConfigs IdempotentWrite CreateTokens DescribeTokens TwoPhaseCommit",
-	 .help = "The operation to allow or deny; may be repeated; defaults to All."},
+	 .help = "The operation to allow, deny or check; may be repeated; defaults to All."},
 	{"allow-principal", OPT_LIST, AT(allow_principals), .arg = "Type:name",
 	 .complete = COMPLETE_PRINCIPAL, .summary = "The principal to allow (User:alice)",
 	 .help = "The principal to allow, such as User:alice, or User:'*' for all users; may be "
@@ -72,7 +73,11 @@ static const struct opt acls_opts[] = {
 	{"deny-host", OPT_LIST, AT(deny_hosts), .arg = "address",
 	 .help = "The host from which --deny-principal is denied; defaults to all hosts."},
 	{"principal", OPT_LIST, AT(principals), .arg = "Type:name", .complete = COMPLETE_PRINCIPAL,
-	 .help = "List only the ACLs of this principal; may be repeated."},
+	 .summary = "The principal to list or check",
+	 .help = "List only the ACLs of this principal; may be repeated. With check: evaluate the "
+		 "ACLs for it instead of the current login."},
+	{"client-host", OPT_STRING, AT(client_host), .arg = "address", .flags = OPT_OWN,
+	 .needs = "principal", .help = "The IP address that --principal connects from."},
 	{"producer", OPT_FLAG, AT(producer), .summary = "The ACLs that a producer needs",
 	 .help = "The ACLs for a producer: Write, Describe and Create on the topic."},
 	{"consumer", OPT_FLAG, AT(consumer), .summary = "The ACLs that a consumer needs",
@@ -109,6 +114,15 @@ static const struct command *const acls_verbs[] = {
 		     EXAMPLES({"kavka acls list orders", "list the ACLs of a topic"},
 			      {"kavka acls remove orders --allow-principal User:alice --producer",
 			       "revoke producer access"})),
+	VERB("check", .act = acls_access, .is_read_only = true, .object = "topic",
+	     .words = "[topic ...]", .summary = "show or test what a principal may do",
+	     .options = "principal client-host operation producer consumer",
+	     .most_used = "group cluster principal client-host operation producer consumer json",
+	     .examples = EXAMPLES({"kavka acls check orders", "what the current login may do"},
+				  {"kavka acls check orders --consumer -g billing",
+				   "exit with 4 unless it may consume"},
+				  {"kavka acls check orders --principal User:alice",
+				   "what alice may do, and by which ACL"})),
 	NULL,
 };
 
@@ -126,7 +140,7 @@ static const struct opt_group acls_opt_groups[] = {
 		      "resource-pattern-type"},
 	{"Principals and operations",
 	 "operation allow-principal deny-principal allow-host deny-host principal producer "
-	 "consumer idempotent"},
+	 "consumer idempotent client-host"},
 	{0},
 };
 
@@ -137,7 +151,7 @@ const struct command cmd_acls = {
 	.also = "acl",
 	.verbs = acls_verbs,
 	.dialect = JOPT,
-	.summary = "list, add or remove access control lists (ACLs)",
+	.summary = "list, add, remove or check access control lists (ACLs)",
 	.intro = "This tool helps to manage acls on kafka.",
 	.opts = acls_opts,
 	.args_size = sizeof(struct acls_args),
@@ -147,17 +161,6 @@ const struct command cmd_acls = {
 	.opt_groups = acls_opt_groups,
 	.most_used = "allow-principal deny-principal operation producer consumer topic group "
 		     "cluster transactional-id resource-pattern-type principal force json",
-};
-
-struct acls {
-	struct run *run;
-	const struct acls_args *args;
-	struct wanted_list wanted;
-	struct admin_batch batch;
-	enum output_format format;
-	struct grid grid;
-	struct acl *changed; /* those that were added or removed; free() */
-	size_t changed_count, changed_cap;
 };
 
 /* ---- Options --------------------------------------------------------------------------------- */
@@ -206,7 +209,7 @@ static int check_verb(const struct run *run, const struct acls_args *args, struc
 
 	if (rc < 0 && run->verb_word)
 		return rc;
-	if (args->principals.count > 0 && !verb_is(run, "list"))
+	if (args->principals.count > 0 && !verb_is(run, "list check"))
 		return err_set(err, E_USAGE,
 			       "The --principal option is only available if --list is set");
 	if (args->idempotent && !args->producer)
@@ -230,6 +233,25 @@ static int check_roles(const struct acls_args *args, struct err *err)
 	return 0;
 }
 
+static int check_access(const struct run *run, const struct acls_args *args, struct err *err)
+{
+	struct in6_addr address;
+
+	if (opt_given(run, "resource-pattern-type"))
+		return err_set(err, E_USAGE, "check has no option --resource-pattern-type");
+	if (args->principals.count > 1)
+		return err_set(err, E_USAGE, "check takes only one --principal");
+	if (args->principals.count == 0 && args->cluster.bootstrap_controller)
+		return err_set(err, E_USAGE, "check with --bootstrap-controller needs --principal");
+	if (args->client_host && inet_pton(AF_INET, args->client_host, &address) != 1 &&
+	    inet_pton(AF_INET6, args->client_host, &address) != 1)
+		return err_set(err, E_USAGE, "--client-host: '%s' is not an IP address",
+			       args->client_host);
+	if ((args->producer || args->consumer) && args->topics.count == 0)
+		return err_set(err, E_USAGE, "--producer and --consumer require a topic");
+	return 0;
+}
+
 static int acls_check(const struct run *run, const struct acls_args *args, struct err *err)
 {
 	int rc = check_servers(run, args, err);
@@ -246,7 +268,9 @@ static int acls_check(const struct run *run, const struct acls_args *args, struc
 		rc = opt_conflict(run, "producer", "operation deny-principal deny-host", err);
 	if (rc == 0)
 		rc = opt_conflict(run, "consumer", "operation deny-principal deny-host", err);
-	return rc < 0 ? rc : check_roles(args, err);
+	if (rc < 0)
+		return rc;
+	return verb_is(run, "check") ? check_access(run, args, err) : check_roles(args, err);
 }
 
 static int check_wanted(const struct run *run, const struct wanted_list *wanted, struct err *err)
@@ -282,19 +306,24 @@ static int check_wanted(const struct run *run, const struct wanted_list *wanted,
 	STR((a)->principal), STR((a)->host), acl_operation_name((a)->operation), \
 		acl_permission_name((a)->permission)
 
+void acls_json_members(struct json_out *j, const struct acl *acl)
+{
+	json_out_text(j, "resourceType", acl_resource_name(acl->resource_type));
+	json_out_str(j, "name", acl->name);
+	json_out_text(j, "patternType", acl_pattern_name(acl->pattern_type));
+	json_out_str(j, "principal", acl->principal);
+	json_out_str(j, "host", acl->host);
+	json_out_text(j, "operation", acl_operation_name(acl->operation));
+	json_out_text(j, "permissionType", acl_permission_name(acl->permission));
+}
+
 /* `result`: the outcome of a change to the ACL; NULL in a listing. */
 static void print_json(const struct acl *acl, const char *result)
 {
 	struct json_out j = {0};
 
 	json_out_open(&j, NULL, '{');
-	json_out_text(&j, "resourceType", acl_resource_name(acl->resource_type));
-	json_out_str(&j, "name", acl->name);
-	json_out_text(&j, "patternType", acl_pattern_name(acl->pattern_type));
-	json_out_str(&j, "principal", acl->principal);
-	json_out_str(&j, "host", acl->host);
-	json_out_text(&j, "operation", acl_operation_name(acl->operation));
-	json_out_text(&j, "permissionType", acl_permission_name(acl->permission));
+	acls_json_members(&j, acl);
 	if (result)
 		json_out_text(&j, "result", result);
 	json_out_close(&j, '}');
@@ -307,7 +336,7 @@ static bool same_resource(const struct acl *a, const struct acl *b)
 	       str_eq(a->name, b->name);
 }
 
-static void print_table_begin(struct acls *c)
+static void print_table_begin(struct acls_command *c)
 {
 	static const char *const titles[] = {"RESOURCE", "NAME",      "PRINCIPAL",
 					     "",         "OPERATION", "FROM"};
@@ -315,7 +344,7 @@ static void print_table_begin(struct acls *c)
 	grid_init(&c->grid, &c->run->arena, titles, ARRAY_LEN(titles));
 }
 
-static void print_table_row(struct acls *c, const struct acl *acl)
+static void print_table_row(struct acls_command *c, const struct acl *acl)
 {
 	struct arena *a = &c->run->arena;
 	char resource[ACL_WORD_MAX], operation[ACL_WORD_MAX];
@@ -332,7 +361,7 @@ static void print_table_row(struct acls *c, const struct acl *acl)
 		grid_tone(&c->grid, 3, TONE_RED);
 }
 
-static void print_all(struct acls *c, const struct acl *all, size_t count)
+static void print_all(struct acls_command *c, const struct acl *all, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
 		if (c->format == OUTPUT_JSON) {
@@ -365,7 +394,7 @@ static int principal_order(const void *a, const void *b)
 }
 
 /* `all` is sorted by principal_order(). */
-static void print_principal(struct acls *c, const struct acl *all, size_t count,
+static void print_principal(struct acls_command *c, const struct acl *all, size_t count,
 			    struct str principal)
 {
 	size_t begin = 0, end = count;
@@ -386,13 +415,7 @@ static void print_principal(struct acls *c, const struct acl *all, size_t count,
 		print_all(c, all + begin, end - begin);
 }
 
-struct acl_list {
-	struct acl *items; /* free() */
-	size_t count, cap;
-};
-
-/* Starts a DescribeAcls request for the ACLs that match `resource`. */
-static struct call *describe_start(struct acls *c, const struct acl *resource)
+struct call *acls_describe_start(struct acls_command *c, const struct acl *resource)
 {
 	struct call call = {.api_key = API_DESCRIBE_ACLS,
 			    .request = acls_describe_request(&c->run->arena, resource)};
@@ -401,16 +424,28 @@ static struct call *describe_start(struct acls *c, const struct acl *resource)
 }
 
 /* One call for each resource. */
-static struct call **describe_start_all(struct acls *c, const struct wanted_list *wanted)
+static struct call **describe_start_all(struct acls_command *c, const struct wanted_list *wanted)
 {
 	struct call **calls = arena_array(&c->run->arena, wanted->count + 1, sizeof(struct call *));
 
 	for (size_t i = 0; i < wanted->count; i++)
-		calls[i] = describe_start(c, &wanted->items[i].resource);
+		calls[i] = acls_describe_start(c, &wanted->items[i].resource);
 	return calls;
 }
 
-static int describe_await(struct acls *c, struct call *call, struct acl_list *list, struct err *err)
+struct call **acls_describe_applying(struct acls_command *c)
+{
+	struct wanted_list filters = c->wanted;
+
+	filters.items =
+		arena_memdup(&c->run->arena, filters.items, filters.count * sizeof(*filters.items));
+	for (size_t i = 0; i < filters.count; i++)
+		filters.items[i].resource.pattern_type = ACL_MATCH;
+	return describe_start_all(c, &filters);
+}
+
+int acls_describe_await(struct acls_command *c, struct call *call, struct acl_list *list,
+			struct err *err)
 {
 	int rc = admin_batch_await(&c->batch, call, err);
 	const struct describe_acls_response *response = call->response;
@@ -431,18 +466,49 @@ static int describe_await(struct acls *c, struct call *call, struct acl_list *li
 	return 0;
 }
 
+/* A listing by name omits the prefixed and wildcard ACLs that apply to the resource. */
+static void note_applying(struct acls_command *c, const struct acl *resource, struct call *call,
+			  const struct str *principals)
+{
+	struct acl_list all = {0};
+	struct err err = {0};
+	size_t count = 0;
+
+	if (acls_describe_await(c, call, &all, &err) < 0)
+		output_note(c->run, "warning: cannot look for prefixed and wildcard ACLs: %s",
+			    err_message(&err));
+	for (size_t i = 0; i < all.count; i++) {
+		struct str principal = all.items[i].principal;
+		bool is_wanted = c->args->principals.count == 0;
+
+		for (unsigned n = 0; n < c->args->principals.count; n++)
+			is_wanted |= str_eq(principal, principals[n]);
+		count += is_wanted && !same_resource(&all.items[i], resource);
+	}
+	if (count > 0)
+		output_note(c->run,
+			    "%zu prefixed or wildcard %s to '%.*s' (add --resource-pattern-type "
+			    "match)",
+			    count, count == 1 ? "ACL also applies" : "ACLs also apply",
+			    STR(resource->name));
+	free(all.items);
+}
+
 static int acls_list(void *ctx, struct err *err)
 {
-	struct acls *c = ctx;
+	struct acls_command *c = ctx;
 	const struct wanted_list *wanted = &c->wanted;
 	const struct acl any = ACL_FILTER_ALL;
 	const struct opt_list *principals = &c->args->principals;
 	struct str *names = arena_array(&c->run->arena, principals->count + 1, sizeof(*names));
 	struct call **calls = describe_start_all(c, wanted);
+	struct call **applying = NULL;
 	struct acl_list all = {0};
 	size_t kept = 0;
 	int rc = 0;
 
+	if (!c->run->is_apache && !output_is_quiet() && !opt_given(c->run, "resource-pattern-type"))
+		applying = acls_describe_applying(c);
 	for (unsigned i = 0; rc == 0 && i < principals->count; i++) {
 		if (c->run->is_apache)
 			rc = acls_principal(principals->items[i], &names[i], err);
@@ -451,9 +517,9 @@ static int acls_list(void *ctx, struct err *err)
 				    principals->items[i]);
 	}
 	if (rc == 0 && wanted->count == 0)
-		rc = describe_await(c, describe_start(c, &any), &all, err);
+		rc = acls_describe_await(c, acls_describe_start(c, &any), &all, err);
 	for (size_t i = 0; rc == 0 && i < wanted->count; i++)
-		rc = describe_await(c, calls[i], &all, err);
+		rc = acls_describe_await(c, calls[i], &all, err);
 	if (rc < 0) {
 		free(all.items);
 		return rc;
@@ -471,6 +537,9 @@ static int acls_list(void *ctx, struct err *err)
 		print_principal(c, all.items, kept, names[i]);
 	if (c->format == OUTPUT_TABLE)
 		grid_print(&c->grid);
+	for (size_t i = 0; applying && i < wanted->count; i++)
+		if (wanted->items[i].resource.resource_type != ACL_CLUSTER)
+			note_applying(c, &wanted->items[i].resource, applying[i], names);
 	free(all.items);
 	return 0;
 }
@@ -484,13 +553,13 @@ struct addition {
 	struct call *call; /* creates the `fresh` ACLs */
 };
 
-static void changed_add(struct acls *c, const struct acl *acl)
+static void changed_add(struct acls_command *c, const struct acl *acl)
 {
 	c->changed = grow_array(c->changed, c->changed_count, &c->changed_cap, sizeof(*acl));
 	c->changed[c->changed_count++] = *acl;
 }
 
-static int create_await(struct acls *c, const struct addition *add, struct err *err)
+static int create_await(struct acls_command *c, const struct addition *add, struct err *err)
 {
 	int rc = admin_batch_await(&c->batch, add->call, err);
 	const struct create_acls_response *response = add->call->response;
@@ -511,13 +580,13 @@ static bool has_acl(const struct acl_list *sorted, const struct acl *acl)
 	       bsearch(acl, sorted->items, sorted->count, sizeof(*acl), acl_order);
 }
 
-static int add_start(struct acls *c, const struct wanted *w, struct call *described,
+static int add_start(struct acls_command *c, const struct wanted *w, struct call *described,
 		     struct addition *add, struct err *err)
 {
 	struct call call = {.target = TO_CONTROLLER, .api_key = API_CREATE_ACLS};
 	struct arena *a = &c->run->arena;
 	struct acl_list known = {0};
-	int rc = describe_await(c, described, &known, err);
+	int rc = acls_describe_await(c, described, &known, err);
 
 	add->fresh = arena_array(a, w->entry_count, sizeof(*add->fresh));
 	add->existing = arena_array(a, w->entry_count, sizeof(*add->existing));
@@ -537,7 +606,7 @@ static int add_start(struct acls *c, const struct wanted *w, struct call *descri
 	return 0;
 }
 
-static int add_report(struct acls *c, const struct wanted *w, const struct addition *add,
+static int add_report(struct acls_command *c, const struct wanted *w, const struct addition *add,
 		      struct err *err)
 {
 	const struct acl *fresh = add->fresh;
@@ -572,7 +641,7 @@ static int add_report(struct acls *c, const struct wanted *w, const struct addit
 /* Every request that was sent is reported, also after a failure. Returns the first error. */
 static int acls_add(void *ctx, struct err *err)
 {
-	struct acls *c = ctx;
+	struct acls_command *c = ctx;
 	const struct wanted_list *wanted = &c->wanted;
 	struct addition *adds = arena_array(&c->run->arena, wanted->count + 1, sizeof(*adds));
 	struct call **described = describe_start_all(c, wanted);
@@ -621,7 +690,7 @@ static int remove_ask(const struct acls_args *args, const struct wanted *w, stru
 	return err_set(err, E_INVALID, "cannot ask for confirmation without input: use --force");
 }
 
-static void remove_note(struct acls *c, const struct delete_acls_response_matching_acl *m)
+static void remove_note(struct acls_command *c, const struct delete_acls_response_matching_acl *m)
 {
 	const struct acl acl = {.resource_type = m->resource_type,
 				.pattern_type = m->pattern_type,
@@ -637,7 +706,8 @@ static void remove_note(struct acls *c, const struct delete_acls_response_matchi
 }
 
 /* A filter can fail, and so can each ACL that it matches. Returns the first error. */
-static int remove_take(struct acls *c, const struct delete_acls_response *response, struct err *err)
+static int remove_take(struct acls_command *c, const struct delete_acls_response *response,
+		       struct err *err)
 {
 	int32_t removed = 0;
 	int rc = 0;
@@ -663,7 +733,8 @@ static int remove_take(struct acls *c, const struct delete_acls_response *respon
 }
 
 /* Returns the first error. */
-static int remove_all(struct acls *c, const struct wanted *items, size_t count, struct err *err)
+static int remove_all(struct acls_command *c, const struct wanted *items, size_t count,
+		      struct err *err)
 {
 	struct arena *a = &c->run->arena;
 	struct call **calls = arena_array(a, count + 1, sizeof(struct call *));
@@ -693,7 +764,7 @@ static int remove_all(struct acls *c, const struct wanted *items, size_t count, 
 /* Asks for confirmation, except with --force or, under kavka's name, without a terminal. */
 static int acls_remove(void *ctx, struct err *err)
 {
-	struct acls *c = ctx;
+	struct acls_command *c = ctx;
 	const struct wanted_list *wanted = &c->wanted;
 	int rc = 0;
 
@@ -710,7 +781,7 @@ static int acls_remove(void *ctx, struct err *err)
 /* ---- The run --------------------------------------------------------------------------------- */
 
 /* At a terminal: the ACLs that a filter has removed, and the undo. */
-static void acls_print_changed(struct acls *c)
+static void acls_print_changed(struct acls_command *c)
 {
 	bool is_removal = verb_is(c->run, "remove");
 	struct undo undo;
@@ -751,7 +822,7 @@ static int acls_failure(const struct run *run, const struct err *err)
 static int acls_run(struct run *run, void *data)
 {
 	struct acls_args *args = data;
-	struct acls c = {.run = run, .args = args};
+	struct acls_command c = {.run = run, .args = args};
 	struct connection connection = {0};
 	struct err err = {0};
 	int rc = take_authorizer(args, &err);

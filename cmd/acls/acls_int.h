@@ -1,5 +1,5 @@
-/* Internals of kavka acls: acls_wanted.c turns the options into ACLs, and acls.c lists, adds or
- * removes them. */
+/* Internals of kavka acls: acls_wanted.c turns the options into ACLs, acls.c lists, adds or
+ * removes them, and acls_access.c checks what they allow. */
 #ifndef KAVKA_CMD_ACLS_ACLS_INT_H
 #define KAVKA_CMD_ACLS_ACLS_INT_H
 
@@ -7,6 +7,8 @@
 #include "cmd/cli/output.h"
 #include "cmd/cli/verb.h"
 
+#include "client/admin/admin_batch.h"
+#include "output/json_out.h"
 #include "wire/acl.h"
 
 struct acls_args {
@@ -18,6 +20,7 @@ struct acls_args {
 	const char *pattern;
 	struct opt_list operations;
 	struct opt_list allow_principals, deny_principals, allow_hosts, deny_hosts, principals;
+	const char *client_host;
 	bool producer, consumer, idempotent;
 	struct opt_list authorizer_properties;
 	const char *zookeeper_tls_file;
@@ -29,11 +32,28 @@ struct wanted {
 	struct acl resource; /* type, pattern and name */
 	struct acl *entries; /* whole ACLs */
 	size_t entry_count;  /* 0: all entries of the resource */
+	uint32_t operations; /* for `check`: bits 1 << enum acl_operation */
 };
 
 struct wanted_list {
 	struct wanted *items;
 	size_t count;
+};
+
+struct acls_command {
+	struct run *run;
+	const struct acls_args *args;
+	struct wanted_list wanted;
+	struct admin_batch batch;
+	enum output_format format;
+	struct grid grid;
+	struct acl *changed; /* those that were added or removed; free() */
+	size_t changed_count, changed_cap;
+};
+
+struct acl_list {
+	struct acl *items; /* free() */
+	size_t count, cap;
 };
 
 /* Parses "Type:name". `out` borrows `text`, without the blanks around it. 0 or E_INVALID. */
@@ -42,5 +62,19 @@ MUST_USE int acls_principal(const char *text, struct str *out, struct err *err);
 /* E_USAGE: conflicting options. E_INVALID: a malformed principal. */
 MUST_USE int acls_wanted(struct run *run, const struct acls_args *args, struct wanted_list *out,
 			 struct err *err);
+
+/* Starts a DescribeAcls request for the ACLs that match `resource`. */
+struct call *acls_describe_start(struct acls_command *c, const struct acl *resource);
+/* Starts one for each wanted resource, which includes its prefixed and wildcard ACLs. */
+struct call **acls_describe_applying(struct acls_command *c);
+/* Appends the result to `list`. Its strings last as long as the batch. */
+MUST_USE int acls_describe_await(struct acls_command *c, struct call *call, struct acl_list *list,
+				 struct err *err);
+
+void acls_json_members(struct json_out *j, const struct acl *acl);
+
+/* As a test, it fails with E_AUTH if an operation is denied, else E_UNSUPPORTED if one is
+ * unknown. */
+verb_fn acls_access;
 
 #endif

@@ -159,6 +159,27 @@ static int add_entries(struct run *run, struct wanted *w, uint32_t operations,
 
 /* ---- Resources ------------------------------------------------------------------------------- */
 
+/* A role is tested for what its clients need: they look up every resource, and create none. */
+static int add_checked(struct run *run, const struct acls_args *args, struct wanted_list *list,
+		       const struct acl *resource, struct err *err)
+{
+	enum acl_resource type = (enum acl_resource)resource->resource_type;
+	uint32_t operations = operations_for(args, type);
+
+	if (resource->name.len == 0)
+		return err_set(err, E_USAGE, "the resource name is empty");
+	if (operations == 0)
+		return err_set(err, E_USAGE, "--%s does not apply to the resource type %s",
+			       args->producer ? "producer" : "consumer", acl_resource_name(type));
+	if (args->producer || args->consumer)
+		operations = (operations | 1u << ACL_DESCRIBE) & ~(1u << ACL_CREATE);
+	if (operations & 1u << ACL_ALL)
+		operations |= (uint32_t)acl_operations_of(type);
+	list->items[list->count++] =
+		(struct wanted){.resource = *resource, .operations = operations};
+	return check_operations(run, type, operations, err);
+}
+
 static int add_resource(struct run *run, const struct acls_args *args, struct wanted_list *list,
 			const struct acl *resource, struct err *err)
 {
@@ -167,6 +188,8 @@ static int add_resource(struct run *run, const struct acls_args *args, struct wa
 	struct wanted *w = &list->items[list->count];
 	int rc;
 
+	if (verb_is(run, "check"))
+		return add_checked(run, args, list, resource, err);
 	if (operations == 0)
 		return 0;
 	/* No resource has an empty name, but the wildcard ACLs would match it. */

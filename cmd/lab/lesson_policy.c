@@ -98,7 +98,7 @@ static const struct {
 } allowed_verbs[] = {
 	{"topics", "list describe create delete alter analyze count"},
 	{"users", "list create alter delete"},
-	{"acls", "list add remove"},
+	{"acls", "list add remove check"},
 	{"groups", "list describe peek delete reset delete-offsets"},
 	{"configs", "describe alter unset"},
 };

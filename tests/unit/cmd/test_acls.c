@@ -12,7 +12,7 @@ static void an_acl_that_was_not_removed_is_an_error(void **state)
 	struct delete_acls_response response = {.filter_results = &result,
 						.filter_results_count = 1};
 	struct run run = {.is_apache = true};
-	struct acls c = {.run = &run, .format = OUTPUT_TEXT};
+	struct acls_command c = {.run = &run, .format = OUTPUT_TEXT};
 	struct err err = {0};
 
 	(void)state;

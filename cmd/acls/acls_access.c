@@ -1,0 +1,261 @@
+/* acls check: what a principal may do. The brokers answer for the current login. For another
+ * principal, the ACLs are read and evaluated by the code of kavka's broker. */
+#include "cmd/acls/acls_int.h"
+
+#include "base/text_list.h"
+#include "client/admin/acls.h"
+#include "client/admin/rights.h"
+#include "output/escape.h"
+#include "output/print.h"
+#include "security/authorizer.h"
+
+#include <stdlib.h>
+
+struct access {
+	struct acl asked; /* a resource and an operation */
+	enum right_verdict verdict;
+	const char *reason; /* may be NULL */
+	struct acl rule;    /* the deciding ACL, if its `permission` is set */
+};
+
+struct accesses {
+	struct access *items;
+	size_t count;
+};
+
+static const char *const verdict_names[] = {
+	[RIGHT_UNKNOWN] = "unknown",
+	[RIGHT_GRANTED] = "allowed",
+	[RIGHT_DENIED] = "denied",
+};
+
+static const char *word_of(struct arena *a, const char *name)
+{
+	return acl_word(name, arena_zalloc(a, ACL_WORD_MAX));
+}
+
+/* "Read on Topic orders" */
+static const char *access_text(struct arena *a, const struct acl *acl)
+{
+	return arena_printf(a, "%s on %s %.*s%s", word_of(a, acl_operation_name(acl->operation)),
+			    word_of(a, acl_resource_name(acl->resource_type)), STR(acl->name),
+			    acl->pattern_type == ACL_PREFIXED ? " (prefixed)" : "");
+}
+
+static struct accesses access_list(struct acls_command *c)
+{
+	struct accesses all = {0};
+
+	all.items = arena_array(&c->run->arena, c->wanted.count * ACL_OPERATION_COUNT,
+				sizeof(*all.items));
+	for (size_t i = 0; i < c->wanted.count; i++) {
+		const struct wanted *w = &c->wanted.items[i];
+		struct acl asked = w->resource;
+
+		for (int operation = ACL_READ; operation < ACL_OPERATION_COUNT; operation++) {
+			asked.operation = (int8_t)operation;
+			if (w->operations & 1u << operation)
+				all.items[all.count++].asked = asked;
+		}
+	}
+	return all;
+}
+
+/* ---- The current login ---- */
+
+static int access_ask_brokers(struct acls_command *c, struct accesses all, struct err *err)
+{
+	struct rights rights;
+
+	rights_init(&rights, &c->run->arena);
+	for (const struct access *x = all.items; x < all.items + all.count; x++)
+		rights_need(&rights, (enum acl_resource)x->asked.resource_type, x->asked.name,
+			    (enum acl_operation)x->asked.operation);
+
+	int rc = rights_ask(&rights, c->batch.client, err);
+
+	for (struct access *x = all.items; rc == 0 && x < all.items + all.count; x++) {
+		x->verdict = rights_verdict(&rights, (enum acl_resource)x->asked.resource_type,
+					    x->asked.name, (enum acl_operation)x->asked.operation);
+		if (x->verdict == RIGHT_UNKNOWN)
+			x->reason = "not reported by the broker";
+	}
+	return rc;
+}
+
+/* ---- Another principal ---- */
+
+/* Without --client-host, rules for particular hosts may or may not apply. This gives the extreme
+ * case in which all of them with the permission `assumed` do, and no others. */
+static const struct acls *access_index(struct acls_command *c, const struct acl_list *known,
+				       enum acl_permission assumed)
+{
+	struct acl *rules = arena_array(&c->run->arena, known->count + 1, sizeof(*rules));
+
+	for (size_t i = 0; i < known->count; i++) {
+		rules[i] = known->items[i];
+		if (!c->args->client_host && rules[i].permission == (int8_t)assumed)
+			rules[i].host = STR_LIT(ACL_ANYTHING);
+	}
+	return acls_new_from(rules, known->count);
+}
+
+static struct acl_verdict access_judge(const struct acls *acls, const struct acl_client *client,
+				       const struct acl *asked)
+{
+	enum acl_operation operation = (enum acl_operation)asked->operation;
+	enum acl_resource type = (enum acl_resource)asked->resource_type;
+
+	/* On the cluster, these cover every topic, even one that denies them. */
+	if (type == ACL_TOPIC && (operation == ACL_CREATE || operation == ACL_DELETE)) {
+		struct acl_verdict verdict =
+			acls_judge(acls, client, operation, ACL_CLUSTER, STR_LIT(ACL_CLUSTER_NAME));
+
+		if (verdict.is_allowed)
+			return verdict;
+	}
+	return acls_judge(acls, client, operation, type, asked->name);
+}
+
+static void access_decide(struct arena *a, struct access *x, struct acl_verdict best,
+			  struct acl_verdict worst)
+{
+	if (best.is_allowed != worst.is_allowed) {
+		x->reason = "depends on the client's address: use --client-host";
+		return;
+	}
+
+	/* A rule that prevails in the opposite extreme applies to every host. */
+	const struct acl *by = best.is_allowed ? worst.by : best.by;
+
+	x->verdict = best.is_allowed ? RIGHT_GRANTED : RIGHT_DENIED;
+	if (!by) {
+		x->reason = best.has_acls ? "no ACL allows it"
+					  : "no ACLs (unless allow.everyone.if.no.acl.found)";
+		return;
+	}
+	x->rule = *by;
+	x->rule.name = str_dup(a, by->name);
+	x->rule.principal = str_dup(a, by->principal);
+	x->rule.host = str_dup(a, by->host);
+	x->reason = arena_printf(a, "%s %.*s %s", best.is_allowed ? "allow" : "deny",
+				 STR(by->principal), access_text(a, by));
+	if (!str_is(by->host, ACL_ANYTHING))
+		x->reason = arena_printf(a, "%s from %.*s", x->reason, STR(by->host));
+}
+
+static int access_evaluate(struct acls_command *c, struct accesses all, struct err *err)
+{
+	const struct acl cluster = {.resource_type = ACL_CLUSTER, .pattern_type = ACL_ANY_PATTERN};
+	struct acl_client client = {.host = c->args->client_host ? c->args->client_host
+								 : ACL_ANYTHING};
+	struct acl_list known = {0};
+	int rc = acls_principal(c->args->principals.items[0], &client.principal, err);
+
+	if (rc < 0)
+		return rc;
+
+	struct call **calls = acls_describe_applying(c);
+
+	rc = acls_describe_await(c, acls_describe_start(c, &cluster), &known, err);
+	for (size_t i = 0; rc == 0 && i < c->wanted.count; i++)
+		rc = acls_describe_await(c, calls[i], &known, err);
+	if (rc == 0) {
+		const struct acls *best = access_index(c, &known, ACL_ALLOW);
+		const struct acls *worst = access_index(c, &known, ACL_DENY);
+
+		for (struct access *x = all.items; x < all.items + all.count; x++)
+			access_decide(&c->run->arena, x, access_judge(best, &client, &x->asked),
+				      access_judge(worst, &client, &x->asked));
+		acls_unref(best);
+		acls_unref(worst);
+		output_note(c->run, "by the ACLs alone: super.users may do everything, and a "
+				    "custom authorizer may decide otherwise");
+	} else if (rc == E_KAFKA && err->kafka_error == KERR_SECURITY_DISABLED) {
+		for (struct access *x = all.items; x < all.items + all.count; x++) {
+			x->verdict = RIGHT_GRANTED;
+			x->reason = "the broker has no authorizer";
+		}
+		rc = 0;
+	}
+	free(known.items);
+	return rc;
+}
+
+/* ---- The result ---- */
+
+static void access_print_json(const struct access *x)
+{
+	struct json_out j = {0};
+
+	json_out_open(&j, NULL, '{');
+	json_out_text(&j, "resourceType", acl_resource_name(x->asked.resource_type));
+	json_out_str(&j, "name", x->asked.name);
+	json_out_text(&j, "operation", acl_operation_name(x->asked.operation));
+	json_out_text(&j, "access", verdict_names[x->verdict]);
+	json_out_text(&j, "reason", x->reason);
+	if (x->rule.permission) {
+		json_out_open(&j, "rule", '{');
+		acls_json_members(&j, &x->rule);
+		json_out_close(&j, '}');
+	} else {
+		json_out_null(&j, "rule");
+	}
+	json_out_close(&j, '}');
+	print_byte('\n');
+}
+
+static void access_print_table(struct acls_command *c, struct accesses all)
+{
+	static const char *const titles[] = {"RESOURCE", "NAME", "OPERATION", "ACCESS", "REASON"};
+	struct arena *a = &c->run->arena;
+	bool has_reason = false;
+
+	for (size_t i = 0; i < all.count; i++)
+		has_reason |= all.items[i].reason != NULL;
+	grid_init(&c->grid, a, titles, ARRAY_LEN(titles) - !has_reason);
+	for (const struct access *x = all.items; x < all.items + all.count; x++) {
+		grid_add(&c->grid, word_of(a, acl_resource_name(x->asked.resource_type)),
+			 escape_terminal_str(a, x->asked.name),
+			 word_of(a, acl_operation_name(x->asked.operation)),
+			 verdict_names[x->verdict],
+			 x->reason ? escape_terminal_str(a, str_of(x->reason)) : "");
+		if (x->verdict != RIGHT_GRANTED)
+			grid_tone(&c->grid, 3, x->verdict == RIGHT_DENIED ? TONE_RED : TONE_YELLOW);
+	}
+	grid_print(&c->grid);
+}
+
+static int access_require(struct arena *a, struct accesses all, struct err *err)
+{
+	struct text_list denied = text_list_of(a, ", "), unknown = text_list_of(a, ", ");
+
+	for (const struct access *x = all.items; x < all.items + all.count; x++)
+		if (x->verdict != RIGHT_GRANTED)
+			text_list_add(x->verdict == RIGHT_DENIED ? &denied : &unknown, "%s",
+				      access_text(a, &x->asked));
+	if (denied.count > 0)
+		return err_set(err, E_AUTH, "denied: %s", denied.text);
+	if (unknown.count > 0)
+		return err_set(err, E_UNSUPPORTED, "cannot determine: %s", unknown.text);
+	return 0;
+}
+
+int acls_access(void *ctx, struct err *err)
+{
+	struct acls_command *c = ctx;
+	struct accesses all = access_list(c);
+	bool is_test = opt_given_count(c->run, "operation producer consumer") > 0;
+	int rc = c->args->principals.count > 0 ? access_evaluate(c, all, err)
+					       : access_ask_brokers(c, all, err);
+
+	if (rc < 0)
+		return rc;
+	if (c->format == OUTPUT_JSON) {
+		for (size_t i = 0; i < all.count; i++)
+			access_print_json(&all.items[i]);
+	} else if (!is_test || !output_is_quiet()) {
+		access_print_table(c, all);
+	}
+	return is_test ? access_require(&c->run->arena, all, err) : 0;
+}
