@@ -1,6 +1,7 @@
 /* From argv to a running command. */
 #include "cmd/cli/command.h"
 #include "cmd/cli/connection/connect.h"
+#include "cmd/cli/connection/denial_hint.h"
 #include "cmd/cli/connection/name_prefix.h"
 #include "cmd/cli/connection/protect.h"
 #include "cmd/cli/dashes.h"
@@ -286,6 +287,7 @@ static int frame_run(struct run *run, int argc, char **argv)
 	output_set_quiet(run->is_quiet);
 	frame_read_java_properties(run);
 	connect_set_defaults(run);
+	denial_hint_reset(run);
 	protect_start(run);
 	code = run->command->run(run, args);
 	protect_stop();
@@ -301,6 +303,7 @@ static int frame_end(struct run *run, int code)
 {
 	int rc = print_flush();
 
+	denial_hint_print(run, code);
 	name_prefix_print_hint(run);
 	if (client_has_left() && rc != -EPIPE)
 		_exit(rc < 0 && code == EXIT_OK ? EXIT_FAILED : code);

@@ -1,6 +1,7 @@
 /* What a command says when it cannot do its work, and its exit codes. */
 #include "cmd/cli/command.h"
 #include "cmd/cli/connection/connect.h"
+#include "cmd/cli/connection/denial_hint.h"
 #include "cmd/cli/connection/name_prefix.h"
 #include "cmd/cli/help/hint.h"
 
@@ -80,6 +81,7 @@ int help_exit_code(const struct run *run, const struct err *err)
 {
 	if (err->code == 0)
 		return EXIT_OK;
+	denial_hint_note(err);
 	if (err->code == E_KAFKA)
 		name_prefix_note_error(err->kafka_error);
 	if (run->is_apache)

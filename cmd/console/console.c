@@ -1,3 +1,4 @@
+#include "cmd/cli/connection/denial_hint.h"
 #include "cmd/cli/connection/name_prefix.h"
 #include "cmd/cli/records/key_delimiter.h"
 #include "cmd/cli/terminal/confirm.h"
@@ -90,6 +91,7 @@ void console_report(struct console *c, const struct err *err)
 		console_say(c, TONE_YELLOW, "%s", err_message(err));
 	else
 		console_say(c, TONE_RED, "error: %s", err_message(err));
+	denial_hint_print(c->run, help_exit_code(c->run, err));
 	name_prefix_note_error(err->kafka_error);
 	name_prefix_print_hint(c->run);
 }

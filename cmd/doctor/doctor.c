@@ -1,6 +1,7 @@
 /* doctor: why a client cannot connect or produce. */
 #include "cmd/cli/subcommands.h"
 #include "cmd/doctor/doctor_int.h"
+#include "cmd/cli/connection/denial_hint.h"
 
 #include "base/host_port.h"
 #include "base/mem.h"
@@ -257,5 +258,6 @@ static int doctor_run(struct run *run, void *data)
 		return help_failure(run, &err);
 	if (!args->settings)
 		finding_summary(&d);
+	denial_hint_reset(run); /* the findings cover them */
 	return d.counts[LEVEL_FAIL] ? EXIT_FAILED : EXIT_OK;
 }

@@ -6,6 +6,7 @@
  *	    -> FAILED		or served by the interceptor: to be told from the loop -> DONE */
 #define SAY_PLACE "client/call"
 #include "client/client_int.h"
+#include "client/denials.h"
 #include "client/guard/guard_int.h"
 
 #include "base/mem.h"
@@ -751,6 +752,7 @@ static void call_attempt_done(struct peer_request *rq, int rc, const struct err 
 		call_finish(call, rc, &call->err);
 		return;
 	}
+	denials_record(call);
 	call_detach(call);
 	((struct node *)rq->peer->owner)->is_stalled = false;
 	if (call_throttle_ms(call) > 0)
