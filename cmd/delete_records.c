@@ -327,6 +327,9 @@ static int topics_read(struct run *run, const struct delete_records_args *args, 
 		if (metadata->topics[t].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
 			return err_set(err, E_NOT_FOUND, "topic %.*s does not exist",
 				       STR(metadata->topics[t].name));
+		if (metadata->topics[t].error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
+			return admin_error(err, KERR_TOPIC_AUTHORIZATION_FAILED, STR_NULL, "%.*s",
+					   STR(metadata->topics[t].name));
 		if (metadata->topics[t].error_code != KERR_NONE)
 			return err_set(err, E_NOT_FOUND, "%.*s: %s", STR(metadata->topics[t].name),
 				       kafka_error_text(metadata->topics[t].error_code));
