@@ -2,6 +2,8 @@
 #include "cmd/doctor/doctor_int.h"
 
 #include "base/clock.h"
+#include "base/text_list.h"
+#include "client/admin/rights.h"
 #include "wire/batch.h"
 
 #include <inttypes.h>
@@ -57,6 +59,10 @@ static void check_partition(struct doctor *d, const char *name,
 			", but it has %d replica%s: older brokers "
 			"refuse acks=all then",
 			min_isr, factor, factor == 1 ? "" : "s");
+	else if (p->min_isr == 0)
+		finding(d, LEVEL_OK, "topic", subject, NULL,
+			"leader %d, in sync %s of %s, min.insync.replicas unknown", p->leader, isr,
+			replicas);
 	else
 		finding(d, LEVEL_OK, "topic", subject, NULL,
 			"leader %d, in sync %s of %s, min.insync.replicas %" PRId64, p->leader,
@@ -108,6 +114,48 @@ static void check_future(struct doctor *d, const char *name, int32_t partitions)
 }
 
 /* ---- Writing and reading ------------------------------------------------------------------ */
+
+/* Only advice, since most principals are meant to either produce or consume. */
+static void check_access(struct doctor *d, const char *name)
+{
+	static const char *const consequences[ACL_OPERATION_COUNT] = {
+		[ACL_READ] = "this login cannot consume",
+		[ACL_WRITE] = "this login cannot produce",
+		[ACL_DESCRIBE_CONFIGS] = "the topic's configs were not checked",
+	};
+	struct text_list allowed = text_list_of(&d->run->arena, ", ");
+	struct err err = {0};
+	struct rights rights;
+
+	rights_init(&rights, &d->run->arena);
+	for (enum acl_operation op = ACL_READ; op < ACL_OPERATION_COUNT; op++)
+		if (acl_operations_of(ACL_TOPIC) & 1 << op)
+			rights_need(&rights, ACL_TOPIC, str_of(name), op);
+	if (rights_ask(&rights, d->client, &err) < 0) {
+		finding(d, LEVEL_INFO, "access", name, NULL, "not checked: %s", err_message(&err));
+		return;
+	}
+	for (enum acl_operation op = ACL_READ; op < ACL_OPERATION_COUNT; op++) {
+		enum right_verdict verdict;
+		char word[ACL_WORD_MAX];
+
+		if (!(acl_operations_of(ACL_TOPIC) & 1 << op))
+			continue;
+		verdict = rights_verdict(&rights, ACL_TOPIC, str_of(name), op);
+		acl_word(acl_operation_name((int)op), word);
+		if (verdict == RIGHT_GRANTED)
+			text_list_add(&allowed, "%s", word);
+		else if (consequences[op] && verdict == RIGHT_DENIED)
+			finding(d, LEVEL_INFO, "access", name,
+				doctor_allow(d, word, "--topic", name), "%s is denied: %s", word,
+				consequences[op]);
+		else if (consequences[op])
+			finding(d, LEVEL_INFO, "access", name, NULL,
+				"%s is unknown: not reported by the broker", word);
+	}
+	if (allowed.count > 0)
+		finding(d, LEVEL_OK, "access", name, NULL, "allowed: %s", allowed.text);
+}
 
 static int probe_write(struct doctor *d, const struct metadata_response_topic *topic,
 		       int32_t partition, const char *value, int64_t *offset, int64_t *append_ms,
@@ -287,6 +335,7 @@ void doctor_topic(struct doctor *d, const char *name)
 		check_partition(d, name, &known->partitions[i]);
 	check_sizes(d, name, configs);
 	check_future(d, name, topic->partitions_count);
+	check_access(d, name);
 	if (d->args->probe)
 		check_probe(d, name, topic);
 }
