@@ -1,9 +1,8 @@
 #include "pattern/filter.h"
 
+#include "base/java_regex.h"
 #include "base/mem.h"
 
-#define PCRE2_CODE_UNIT_WIDTH 8
-#include <pcre2.h>
 #include <string.h>
 
 struct filter {
@@ -48,9 +47,8 @@ struct filter *filter_new(const char *text, struct err *err)
 		f->is_literal = true;
 		return f;
 	}
-	f->code = pcre2_compile((PCRE2_SPTR)f->pattern, strlen(f->pattern),
-				PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_UTF, &error, &error_pos,
-				NULL);
+	f->code = java_regex_compile(str_of(f->pattern), PCRE2_ANCHORED | PCRE2_ENDANCHORED, &error,
+				     &error_pos);
 	if (!f->code) {
 		err_set(err, E_INVALID, "%s is an invalid regex.", f->pattern);
 		filter_free(f);
