@@ -6,6 +6,7 @@
 #include "cmd/cli/records/zoneless.h"
 
 #include "base/clock.h"
+#include "base/java_string.h"
 #include "base/mem.h"
 #include "base/units.h"
 #include "client/admin/admin.h"
@@ -190,6 +191,11 @@ static bool parse_range(const char *text, struct rule *r)
 	return text[first + 1 + last] == '\0';
 }
 
+static struct filter *parse_topics(struct arena *a, const char *text, struct err *err)
+{
+	return filter_new(str_dup(a, java_trim(str_of(text))).data, err);
+}
+
 static int parse_rules(struct arena *a, const char *text, bool is_apache, struct wanted *w,
 		       struct err *err)
 {
@@ -203,9 +209,7 @@ static int parse_rules(struct arena *a, const char *text, bool is_apache, struct
 		struct rule *r = &w->rules[w->rule_count];
 		char *colon;
 
-		next = strchr(part, ',');
-		if (next)
-			*next++ = '\0';
+		next = java_split(part, ',');
 		colon = strchr(part, ':');
 		if (colon)
 			*colon++ = '\0';
@@ -215,7 +219,7 @@ static int parse_rules(struct arena *a, const char *text, bool is_apache, struct
 				       part, colon ? ":" : "", colon ? colon : "");
 		w->rule_count++;
 		if (*part) {
-			r->topics = filter_new(part, err);
+			r->topics = parse_topics(a, part, err);
 			if (!r->topics)
 				return E_USAGE;
 		}
@@ -241,7 +245,7 @@ static int wanted_parse(const struct run *run, const struct offsets_args *args, 
 	w->rules[0].end = INT64_MAX;
 	w->rule_count = 1;
 	if (args->topic) {
-		w->rules[0].topics = filter_new(args->topic, err);
+		w->rules[0].topics = parse_topics(a, args->topic, err);
 		if (!w->rules[0].topics)
 			return E_USAGE;
 	}

@@ -7,10 +7,13 @@
 
 #include "base/clock.h"
 #include "base/text_list.h"
+#include "base/java_string.h"
+#include "base/mem.h"
 #include "base/units.h"
 #include "output/notice_log.h"
 #include "output/print.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* ---- Policy ------------------------------------------------------------------------------- */
@@ -157,14 +160,22 @@ int groups_apache_check(const struct groups *g, struct err *err)
 	if (rc == 0)
 		rc = opt_conflict(run, g->types == GROUPS_STREAMS ? "input-topic" : "topic",
 				  "list describe", err);
+	/* Apache's tool prefers --all-topics, which would move more offsets. */
+	if (rc == 0 && verb_is(run, "reset") && g->args->all_topics && g->args->topics.count > 0 &&
+	    !g->args->from_file)
+		output_warn(run, "--%s is ignored: only the named topics are reset",
+			    g->types == GROUPS_STREAMS ? "all-input-topics" : "all-topics");
 	return rc;
 }
 
 static int apache_parse_datetime(const char *text, int64_t *time_ms, struct err *err)
 {
 	const char *time = strchr(text, 'T');
-	int rc = java_time_parse(text, time_ms, err);
+	struct str trimmed = java_trim(str_of(text));
+	char *copy = xstrndup(trimmed.data, trimmed.len);
+	int rc = java_time_parse(copy, time_ms, err);
 
+	free(copy);
 	if (rc == 0)
 		return 0;
 	if (time)

@@ -1,6 +1,7 @@
 /* groups --list. */
 #include "cmd/groups/groups_int.h"
 
+#include "base/java_string.h"
 #include "base/mem.h"
 #include "output/print.h"
 
@@ -14,15 +15,9 @@ static bool word_next(const char **list, struct str *word)
 
 	if (**list == '\0')
 		return false;
-	*word = (struct str){*list, len};
+	*word = java_trim((struct str){*list, len});
 	*list += len;
 	*list += **list == ',';
-	while (word->len > 0 && *word->data == ' ') {
-		word->data++;
-		word->len--;
-	}
-	while (word->len > 0 && word->data[word->len - 1] == ' ')
-		word->len--;
 	return true;
 }
 

@@ -44,7 +44,8 @@ static int topic_arg_parse(struct groups *g, const char *text, struct str *topic
 				       "'%s''",
 				       (int)strcspn(p, ","), p, text);
 		(*parts)[(*count)++] = (int32_t)index;
-		if (*end == '\0')
+		/* Apache's tool also ignores commas at the end when it deletes offsets. */
+		if (*end == '\0' || (verb_is(g->run, "reset") && !end[strspn(end, ",")]))
 			return 0;
 		p = end + 1;
 	}

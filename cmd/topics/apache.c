@@ -16,13 +16,15 @@ const struct topics_policy topics_apache_policy = {
 	.has_first_factor = true,
 };
 
-int topics_apache_check(const struct topics_args *args, struct err *err)
+int topics_apache_check(const struct run *run, struct topics_args *args, struct err *err)
 {
 	if (args->topics.count > 1)
 		return err_set(
 			err, E_INVALID,
 			"Found multiple arguments for option topic, but you asked for only one");
-	if (args->topics.count > 0 && args->topic_id)
+	if (args->replica_assignment && !*args->replica_assignment)
+		args->replica_assignment = NULL;
+	if (verb_is(run, "describe") && args->if_exists && args->topics.count > 0 && args->topic_id)
 		print_text("Only topic id will be used when both --topic and --topic-id are "
 			   "specified and topicId is not Uuid.ZERO_UUID\n");
 	return 0;

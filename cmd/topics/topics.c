@@ -3,6 +3,7 @@
 #include "cmd/topics/analysis.h"
 #include "cmd/topics/topics_int.h"
 
+#include "base/java_string.h"
 #include "base/units.h"
 #include "client/admin/admin.h"
 #include "output/json_out.h"
@@ -413,6 +414,25 @@ static int topics_connect(struct connection *out, const struct topics *t, struct
 	return config ? connect_open(out, config, "topics-analyze", err) : err->code;
 }
 
+/* A name from a file with CRLF line ends means that topic, as for Apache's tool. But a line that
+ * has selected nothing in earlier releases must not begin to delete records. */
+static void topics_trim_names(struct run *run, struct topics_args *args)
+{
+	bool may_destroy =
+		verb_is(run, "delete") || args->configs.count + args->deleted_configs.count > 0;
+
+	for (unsigned i = 0; !verb_is(run, "create") && i < args->topics.count; i++) {
+		const char **name = &args->topics.items[i];
+
+		if (!strchr(*name, '\r'))
+			continue;
+		if (may_destroy)
+			output_warn(run, "the carriage return in '%s' matches no topic", *name);
+		else
+			*name = str_dup(&run->arena, java_trim(str_of(*name))).data;
+	}
+}
+
 static int topics_run(struct run *run, void *data)
 {
 	struct topics_args *args = data;
@@ -433,9 +453,10 @@ static int topics_run(struct run *run, void *data)
 		output_for_reader(run, &args->output, &t.format);
 	if (run->is_apache) {
 		t.policy = topics_apache_policy;
-		if (topics_apache_check(args, &err) < 0)
+		if (topics_apache_check(run, args, &err) < 0)
 			return topics_apache_failure(&t, &err);
 	}
+	topics_trim_names(run, args);
 	args->cluster.zookeeper_route = topics_zookeeper_route(run, args);
 	rc = topics_connect(&connection, &t, &err);
 	if (rc < 0)

@@ -4,6 +4,7 @@
 #include "cmd/cli/kafka_error.h"
 #include "cmd/topics/topics_int.h"
 
+#include "base/java_string.h"
 #include "base/mem.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_alter.h"
@@ -22,14 +23,10 @@ static int assignment_partition(struct arena *a, char *text, struct assignment *
 	out->ids = arena_array(a, strlen(text) / 2 + 1, sizeof(*out->ids));
 	out->count = 0;
 	for (char *part = text, *next; part; part = next) {
-		char *end;
-		long id;
+		int64_t id;
 
-		next = strchr(part, ':');
-		if (next)
-			*next++ = '\0';
-		id = strtol(part, &end, 10);
-		if (end == part || end[strspn(end, " ")] || id < 0 || id > INT32_MAX)
+		next = java_split(part, ':');
+		if (!java_parse_long(java_trim(str_of(part)), &id) || id < 0 || id > INT32_MAX)
 			return err_set(err, E_INVALID, "For input string: \"%s\"", part);
 		out->ids[out->count++] = (int32_t)id;
 	}
@@ -77,9 +74,7 @@ int assignment_parse(struct arena *a, const char *text, struct assignment **out,
 	for (char *part = copy, *next; part; part = next) {
 		int rc;
 
-		next = strchr(part, ',');
-		if (next)
-			*next++ = '\0';
+		next = java_split(part, ',');
 		rc = assignment_partition(a, part, &(*out)[n++], err);
 		if (rc < 0)
 			return rc;

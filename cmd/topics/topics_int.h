@@ -91,7 +91,7 @@ struct topic_names {
 extern const struct topics_policy topics_apache_policy;
 
 /* The argument rules that kafka-topics adds. E_INVALID, for topics_apache_failure(). */
-MUST_USE int topics_apache_check(const struct topics_args *args, struct err *err);
+MUST_USE int topics_apache_check(const struct run *run, struct topics_args *args, struct err *err);
 /* Both print the error as kafka-topics does and return its exit code. */
 int topics_apache_failure(const struct topics *t, const struct err *err);
 int topics_apache_refuse(const struct run *run, const struct err *err);

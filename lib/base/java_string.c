@@ -11,6 +11,17 @@ struct str java_trim(struct str text)
 	return text;
 }
 
+char *java_split(char *list, char separator)
+{
+	const char separators[] = {separator, '\0'};
+	char *rest = strchr(list, separator);
+
+	if (!rest)
+		return NULL;
+	*rest++ = '\0';
+	return rest[strspn(rest, separators)] ? rest : NULL;
+}
+
 bool java_parse_long(struct str text, int64_t *out)
 {
 	bool is_negative = text.len > 0 && text.data[0] == '-';

@@ -1,4 +1,4 @@
-/* Java's rules for trimming strings and parsing integers, which Kafka's configs follow. */
+/* Java's rules for trimming, splitting and parsing, which Kafka's configs and tools follow. */
 #ifndef KAVKA_BASE_JAVA_STRING_H
 #define KAVKA_BASE_JAVA_STRING_H
 
@@ -6,6 +6,9 @@
 
 /* String.trim(): removes spaces and control characters from both ends. Borrows `text`. */
 struct str java_trim(struct str text);
+/* A step of String.split(), which drops empty items at the end: terminates the first item of
+ * `list`, and returns the rest, or NULL. */
+char *java_split(char *list, char separator);
 /* Long.parseLong(): an optional sign and decimal digits, without blanks. */
 MUST_USE bool java_parse_long(struct str text, int64_t *out);
 
