@@ -325,8 +325,9 @@ static int config_options(const struct run *run, const struct producer_args *arg
 	    (opt_given(run, "request-required-acks") || !client_config_is_set(config, CC_ACKS)))
 		rc = client_config_set(config, "acks", args->acks, err);
 	if (rc == 0 && opt_given(run, "compression-codec"))
-		rc = client_config_set(config, "compression.type",
-				       args->compression ? args->compression : "gzip", err);
+		rc = client_config_set(
+			config, "compression.type",
+			args->compression && *args->compression ? args->compression : "gzip", err);
 	return rc;
 }
 
