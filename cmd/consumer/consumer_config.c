@@ -341,6 +341,9 @@ static int config_consumer(struct run *run, struct consumer_args *args, struct c
 		rc = consumer_plan_init(plan, run, args, config, group, err);
 	if (rc < 0)
 		return rc;
+	/* Java trims the id. Doing so now would abandon the offsets that were committed. */
+	if (group && strpbrk(group, "\r\n"))
+		output_warn(run, "the line end in '%s' is part of the group id", group);
 	if (args->group)
 		rc = client_config_set(config, "group.id", args->group, err);
 	else if (!plan->group && !plan->assigns)
