@@ -237,6 +237,12 @@ apache_lane()
 	! is_full || isolated "MirrorMaker, Apache to kavka and back" 200 \
 		tests/interop/connect/mirror-maker/run
 	isolated "ACLs, kavka and Apache" 300 tests/interop/acls/run
+	isolated "acls check against requests" 200 \
+		tests/interop/acls/access --rounds "$(pick 15 300)"
+	! is_full || isolated "acls check against requests, Apache broker" 100 \
+		tests/interop/acls/access --broker apache --rounds 50
+	isolated "command lines, kavka and Apache" 600 \
+		tests/interop/command-lines/run "$(pick --lines=20 --full)"
 	isolated "regular expressions, kavka and RE2J" 300 tests/interop/re2/run
 	isolated "last release, core commands" 900 tests/released/run --core
 	! is_full || isolated "last release, other tests" 900 tests/released/run --rest

@@ -1,0 +1,115 @@
+#!/usr/bin/env bats
+# What a principal may do: acls check, and the same facts in doctor, acls list and denials.
+# The tests are User:ANONYMOUS. tests/interop/acls/access compares the verdicts with real requests.
+
+load common
+
+setup_file()
+{
+	suite_start authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
+		allow.everyone.if.no.acl.found=true
+}
+
+teardown_file()
+{
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+	k topics create "$T" --wait
+}
+
+k()
+{
+	timeout 60 "$KAVKA_BIN" "$@" -b "$BROKER"
+}
+
+# A broker that has a later topic has the ACL too.
+add()
+{
+	k acls add "$@"
+	k topics create "later$((++added))-$T" --wait
+}
+
+@test "acls check: only a test fails on a denial, also under protect=read-only" {
+	add "$T" --allow-principal 'User:*' --operation Read
+	run -0 --separate-stderr k acls check "$T" -g "$T" --command-property protect=read-only
+	[[ "$output" =~ Read\ +allowed.*Write\ +denied.*AlterConfigs\ +denied.*Group ]]
+	err ""
+	run -0 k acls check "$T" -g "$T" --consumer --quiet
+	out ""
+	run -4 --separate-stderr k acls check "$T" --producer
+	err "kavka acls: denied: Write on Topic $T"
+}
+
+@test "acls check --principal: names the deciding rule, and what it cannot know" {
+	local check=(k acls check "$T.in" --principal User:bob --operation Read)
+
+	run -4 "${check[@]}"
+	out_has allow.everyone.if.no.acl.found
+	add "$T." --resource-pattern-type prefixed --allow-principal User:bob
+	run -0 --separate-stderr "${check[@]}"
+	out_has "allow User:bob All on Topic $T. (prefixed)"
+	err_has super.users
+	add "$T.in" --deny-principal 'User:*' --deny-host 127.0.0.2 --operation Read
+	run -1 "${check[@]}"
+	out_has --client-host
+	"${check[@]}" --client-host 127.0.0.1
+	run -4 --separate-stderr "${check[@]}" --client-host 127.0.0.2 --json
+	jq -e '.access == "denied" and .rule.host == "127.0.0.2"' <<<"$output"
+}
+
+@test "acls check: no part of a question is ignored" {
+	run -2 k acls check
+	run -2 k acls check ''
+	run -2 k acls check "$T" --operation Reed
+	run -2 k acls check "$T" -g "$T" --producer
+	run -2 k acls check "$T" -g "$T" --operation Write
+	run -2 k acls check "$T" --resource-pattern-type prefixed
+	run -2 k acls check "$T" --principal User:a --principal User:b
+	run -2 k acls check "$T" --principal User:a --client-host localhost
+	run -2 k acls check "$T" --client-host 127.0.0.1
+}
+
+@test "acls list: notes the other ACLs that apply" {
+	add "$T.in" --allow-principal User:alice
+	run -0 --separate-stderr k acls list "$T.in"
+	err ""
+	add "$T." --resource-pattern-type prefixed --allow-principal User:bob
+	run -0 --separate-stderr k acls list "$T.in"
+	err_has "1 prefixed or wildcard ACL also applies"
+	run -0 --separate-stderr k acls list "$T.in" --principal User:alice
+	err ""
+	run -0 --separate-stderr kafka-acls --bootstrap-server "$BROKER" --list --topic "$T.in"
+	err ""
+}
+
+@test "doctor --topic: advises on missing operations, and invents no config" {
+	run k doctor -t "$T"
+	local before=$status
+
+	[[ "$output" == *"allowed: Read, Write"* && "$output" != *denied* ]]
+	add "$T" --allow-principal 'User:*' --operation Read
+	run k doctor -t "$T"
+	expect "$before"
+	out_has "Write is denied"
+	out_has "min.insync.replicas unknown"
+}
+
+@test "a denial names the operation and the resource, except under Apache's names" {
+	add "$T" --allow-principal 'User:*' --operation Describe
+	run -4 --separate-stderr k producer "$T" --value x
+	err_has "denied: Write on topic '$T'"
+	run -4 --separate-stderr k configs describe -t "$T"
+	err_has "denied: DescribeConfigs on topic '$T'"
+	run -1 kafka-configs --bootstrap-server "$BROKER" --describe --topic "$T"
+	[[ "$output" != *denied:* ]]
+	run -0 k topics describe "$T"
+	[[ "$output" != *denied:* ]]
+	add "$T" --deny-principal 'User:*'
+	run -4 --separate-stderr k topics purge "$T" --yes
+	err_has "denied: Describe on topic '$T'"
+}
