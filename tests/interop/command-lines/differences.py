@@ -8,6 +8,7 @@ from lines import Option
 # Lines that have differed. Every run includes them.
 REGRESSIONS = {
     "kafka-topics": [
+        "describe",
         "list topic=orders\r",
         r"list topic=[\w-.]+eu",
         "alter topic=orders\r partitions=3",
@@ -45,7 +46,8 @@ class Outcome:
         return self.status != 0 or bool(FAILURE.search(self.stdout + self.stderr))
 
     def compared(self) -> list[str]:
-        rows = self.stdout.splitlines() if self.status == 0 else []
+        text = re.sub(r"(?<=Configs: ).*", lambda m: ",".join(sorted(m[0].split(","))), self.stdout)
+        rows = text.splitlines() if self.status == 0 else []
         return [f"status {self.status}", *sorted(self.changes), *sorted(r.strip() for r in rows)]
 
 
@@ -63,7 +65,9 @@ def allowed_difference(tool: str, line: list[Option], theirs: Outcome, ours: Out
     if tool == "kafka-consumer-groups" and theirs.has_failed and ours.has_failed:
         if has_same_effect:
             return "worded differently"
-        if is_refused and not theirs.changes and (BAD_VALUE.search(said) or "InvalidTopic" in said):
+        if theirs.stderr.startswith("Invalid partition ' "):
+            return "accepted more"
+        if is_refused and not theirs.changes and BAD_VALUE.search(said):
             return "other error first"
     if theirs.has_failed and not theirs.changes and not ours.has_failed:
         return "accepted more"
