@@ -35,6 +35,25 @@ int acls_principal(const char *text, struct str *out, struct err *err)
 		       STR(*out));
 }
 
+/* Without the items that differ from an earlier one only in the blanks around them. */
+static struct opt_list distinct(struct arena *a, const struct opt_list *given)
+{
+	struct opt_list list = {arena_array(a, given->count + 1, sizeof(*list.items)), 0};
+	struct map seen;
+
+	map_init(&seen);
+	for (unsigned i = 0; i < given->count; i++) {
+		struct str item = trimmed(given->items[i]);
+
+		if (map_get(&seen, item.data, item.len))
+			continue;
+		map_put(&seen, arena_zalloc(a, sizeof(struct map_node)), item.data, item.len);
+		list.items[list.count++] = given->items[i];
+	}
+	map_fini(&seen);
+	return list;
+}
+
 static int pattern_of(const struct acls_args *args, int8_t *out, struct err *err)
 {
 	for (int type = ACL_ANY_PATTERN; type < ACL_PATTERN_COUNT; type++)
@@ -120,20 +139,22 @@ static int check_operations(const struct run *run, enum acl_resource type, uint3
 /* ---- Entries --------------------------------------------------------------------------------- */
 
 static int add_entries(struct run *run, struct wanted *w, uint32_t operations,
-		       enum acl_permission permission, const struct opt_list *principals,
+		       enum acl_permission permission, const struct opt_list *given_principals,
 		       const struct opt_list *given_hosts, struct err *err)
 {
-	const struct opt_list hosts = given_hosts->count > 0 ? *given_hosts : ANY_HOST;
-	size_t max = (size_t)principals->count * hosts.count * ACL_OPERATION_COUNT;
+	const struct opt_list principals = distinct(&run->arena, given_principals);
+	const struct opt_list hosts =
+		given_hosts->count > 0 ? distinct(&run->arena, given_hosts) : ANY_HOST;
+	size_t max = (size_t)principals.count * hosts.count * ACL_OPERATION_COUNT;
 	struct acl *all = arena_array(&run->arena, w->entry_count + max, sizeof(*all));
 	bool should_warn = !run->is_apache && verb_is(run, "add");
 
 	if (w->entry_count > 0)
 		memcpy(all, w->entries, w->entry_count * sizeof(*all));
 	w->entries = all;
-	for (unsigned i = 0; i < principals->count; i++) {
+	for (unsigned i = 0; i < principals.count; i++) {
 		struct str principal;
-		int rc = acls_principal(principals->items[i], &principal, err);
+		int rc = acls_principal(principals.items[i], &principal, err);
 
 		if (rc < 0)
 			return rc;

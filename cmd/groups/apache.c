@@ -173,7 +173,7 @@ static int apache_parse_datetime(const char *text, int64_t *time_ms, struct err 
 	const char *time = strchr(text, 'T');
 	struct str trimmed = java_trim(str_of(text));
 	char *copy = xstrndup(trimmed.data, trimmed.len);
-	int rc = java_time_parse(copy, time_ms, err);
+	int rc = java_split(copy, ',') ? E_INVALID : java_time_parse(copy, time_ms, err);
 
 	free(copy);
 	if (rc == 0)

@@ -24,8 +24,9 @@ REGRESSIONS = {
         "reset-offsets group=billing topic=pay.eu:0,1, to-earliest execute",
         "reset-offsets group=billing topic=orders all-topics to-earliest execute",
         "reset-offsets group=billing all-topics to-datetime=2020-01-01T00:00:00.000\t dry-run",
-        "reset-offsets group=billing all-topics to-datetime=2020-01-01T00:00:00.000Z\r dry-run",
+        "reset-offsets group=billing all-topics to-datetime=2020-01-01T00:00:00.000Z,\r dry-run",
     ],
+    "kafka-acls": ["add topic=orders allow-principal=User:bob allow-principal=User:bob\r"],
     "kafka-get-offsets": ["topic=orders\r", "topic-partitions=orders:0,"],
 }
 # How the tools that exit with 0 report a failure.
