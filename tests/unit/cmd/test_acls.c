@@ -20,6 +20,7 @@ static void an_acl_that_was_not_removed_is_an_error(void **state)
 	matches[1].error_code = KERR_UNKNOWN_SERVER_ERROR;
 	assert_int_equal(remove_take(&c, &response, &err), E_KAFKA);
 	assert_int_equal(err.kafka_error, KERR_UNKNOWN_SERVER_ERROR);
+	free(c.changed);
 }
 
 int main(void)
