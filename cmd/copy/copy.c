@@ -166,7 +166,8 @@ static int copy_places(const struct copy_args *args, struct copy_options *o, str
 		o->until.kind = PLACE_TIME;
 	if (o->until.kind == PLACE_NONE && !args->follow)
 		o->until.kind = PLACE_END;
-	if (args->exact_times && o->until.kind == PLACE_TIME && o->offset.kind == PLACE_NONE)
+	if (args->exact_times && o->until.kind == PLACE_TIME && o->offset.kind == PLACE_NONE &&
+	    !args->no_commit)
 		return err_set(err, E_USAGE,
 			       "--exact-times needs --offset: it reads beyond the end time, so no "
 			       "run can continue where the previous one stopped");

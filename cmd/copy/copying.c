@@ -747,17 +747,18 @@ static void copy_note_jump(struct copying *c, struct copy_part *part, const stru
 	checkpoint_note_gap(c, part, b->first_offset, b->first_offset + b->deleted_count);
 }
 
-/* Looks for disorder after an end time. Without --offset, the next run copies those records. */
+/* Looks for disorder after an end time. A copy that resumes gets those records in its next run. */
 static void copy_look_beyond(struct copying *c, const struct copy_part *part,
 			     const struct reading *b)
 {
+	const bool resumes = c->options.offset.kind == PLACE_NONE && !c->options.avoids_group;
 	struct time_window *times = &c->options.times;
 	struct err ignored = {0};
 	struct record_iter it;
 	struct record r;
 
-	if (!time_window_ends_early(times) || c->options.offset.kind == PLACE_NONE ||
-	    b->end_offset < part->end_offset || part->end_offset >= part->listed.last_stable_offset)
+	if (!time_window_ends_early(times) || resumes || b->end_offset < part->end_offset ||
+	    part->end_offset >= part->listed.last_stable_offset)
 		return;
 	if (b->batch.record_count > 0 && relay_open(&c->relay, &b->batch, &it, &ignored) == 0)
 		while (relay_next(&it, &r, &ignored) > 0)

@@ -50,6 +50,16 @@ placed()
 	[ ! -s copy.log ]
 }
 
+@test "copy --no-commit: an end time reports disorder, and can be exact without --offset" {
+	a topics create "$T" -p 1 --wait --config retention.ms=-1
+	printf '{"value":%d,"timestamp":1%d00000000000}\n' 1 1 2 7 3 2 | a producer "$T" --input json
+	set -- --no-commit --until @2020-01-01T00:00:00Z
+	warns '' a copy "$T" "$T-short" "$@"
+	err_has --exact-times
+	is_silent a copy "$T" "$T-exact" "$@" --exact-times
+	has a "$T-exact" "1 3"
+}
+
 @test "copy --json --pipe: only an unchanged key keeps its partition" {
 	keyed "$T" 4 librdkafka
 	is_silent a copy "$T" "$T-same" --json --pipe cat --max-messages 7
