@@ -64,7 +64,9 @@ struct pipe_input {
 	struct map keys; /* of struct piped_key, in `arena`; only with JSON */
 	struct arena arena;
 	int64_t tombstone_count; /* less those that the command has printed */
+	int64_t excluded_count;  /* tombstones of keys that it has not printed at all */
 	int64_t multiline_count;
+	bool passes_tombstones; /* it has printed one, in any transaction */
 };
 
 struct copy_target {

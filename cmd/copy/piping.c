@@ -45,6 +45,7 @@ struct pipe_run {
 struct piped_key {
 	struct map_node node;
 	const struct copy_part *part;
+	int64_t excluded_count; /* its share of the input's, in the entry with -1 */
 };
 
 /* ---- The command's input --------------------------------------------------------------------- */
@@ -62,7 +63,7 @@ void piping_reset(struct pipe_input *input)
 	map_fini(&input->keys);
 	map_init(&input->keys);
 	arena_reset(&input->arena);
-	input->tombstone_count = input->multiline_count = 0;
+	input->tombstone_count = input->excluded_count = input->multiline_count = 0;
 }
 
 void piping_fini(struct pipe_input *input)
@@ -104,7 +105,11 @@ static void piping_track(struct copying *c, const struct copy_part *part, const 
 		piped_key_of(input, part->index, r->key)->part = part;
 		if (r->key.data)
 			piped_key_of(input, -1, r->key)->part = part;
-		input->tombstone_count += r->key.data && !r->value.data;
+		if (r->key.data && !r->value.data) {
+			piped_key_of(input, -1, r->key)->excluded_count++;
+			input->excluded_count++;
+			input->tombstone_count++;
+		}
 	} else if (!c->options.formatter->template) {
 		harms->pending[HARM_LOST_KEY] += r->key.data || r->header_count > 0;
 		harms->pending[HARM_TOMBSTONE_AS_TEXT] += !r->value.data;
@@ -290,6 +295,31 @@ static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 
 /* ---- The command's output -------------------------------------------------------------------- */
 
+static void tombstones_see_output(struct pipe_input *input, const struct line_record *record)
+{
+	if (input->excluded_count > 0) {
+		struct piped_key *key = piped_key_of(input, -1, record->key);
+
+		input->excluded_count -= key->excluded_count;
+		key->excluded_count = 0;
+	}
+	if (!record->value.data) {
+		input->tombstone_count--;
+		input->passes_tombstones = true;
+	}
+}
+
+/* A command that passes some tombstones selects by key, so the keys that it omits are not in the
+ * target. Any other may have passed an earlier value of such a key. */
+static int64_t tombstones_lost(const struct pipe_input *input)
+{
+	int64_t count = input->tombstone_count;
+
+	if (input->passes_tombstones)
+		count -= input->excluded_count;
+	return MAX(count, 0);
+}
+
 static int send_line(struct copying *c, struct copy_target *to, struct str line, struct err *err)
 {
 	struct line_record record = {.partition = -1, .timestamp = -1};
@@ -310,7 +340,7 @@ static int send_line(struct copying *c, struct copy_target *to, struct str line,
 	c->printed_count++;
 	if (c->options.is_pipe_json)
 		from = piped_key_of(&c->input, record.partition, record.key)->part;
-	c->input.tombstone_count -= !record.value.data;
+	tombstones_see_output(&c->input, &record);
 	harms_add_output(c, to, SERDE_KEY, record.key);
 	harms_add_output(c, to, SERDE_VALUE, record.value);
 	targets_note_expiry(c, to, record.timestamp);
@@ -340,8 +370,8 @@ static int send_lines(struct copying *c, const struct out *output, struct err *e
 		rc = send_line(c, to, (struct str){at, (size_t)(line_end - at)}, err);
 		at = line_end + 1;
 	}
-	if (to->is_compacted && c->input.tombstone_count > 0)
-		to->harms.pending[HARM_DROPPED_TOMBSTONE] += c->input.tombstone_count;
+	if (to->is_compacted)
+		to->harms.pending[HARM_DROPPED_TOMBSTONE] += tombstones_lost(&c->input);
 	/* A command such as jq -c joins the lines again. */
 	if (c->printed_count > c->taken_count)
 		to->harms.pending[HARM_SPLIT_VALUE] += c->input.multiline_count;

@@ -118,6 +118,9 @@ placed()
 	printf '%s\n' ann:7 bob:7 ann: bob: | a producer "$T" -K: --null-marker ''
 	is_silent a copy "$T" "$T-all" --json --pipe cat
 	warns "the filter has dropped 2" a copy "$T" "$T-some" --json --pipe 'jq -c "select(.value)"'
+	set -- a copy "$T" "$T-some" --offset 0 --json --pipe
+	is_silent "$@" 'grep -w ann'
+	warns "the filter has dropped 1" "$@" 'sed 4d'
 	is_silent a copy "$T" "$T-key" --jq '$key == "ann"'
 	warns "the filter has dropped" a copy "$T" "$T-both" --jq '$key == "ann" and . > 5'
 }
