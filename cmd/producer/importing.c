@@ -19,7 +19,10 @@ static int importing_row(struct producing *p, struct importing *im, const struct
 
 	if (im->records.warning && rc >= 0) {
 		progress_hide(&p->delivery.progress);
-		output_note(p->run, "%s", im->records.warning);
+		if (im->records.is_loss)
+			output_warn(p->run, "%s", im->records.warning);
+		else
+			output_note(p->run, "%s", im->records.warning);
 		im->records.warning = NULL;
 	}
 	if (rc <= 0)

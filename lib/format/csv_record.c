@@ -37,6 +37,7 @@ static bool csv_warns(struct csv_records *r, enum csv_warning kind)
 	if (r->warning || r->warned & 1u << kind)
 		return false;
 	r->warned |= 1u << kind;
+	r->is_loss = kind == WARN_SHORT_ROW || kind == WARN_NUMERIC_HEADER;
 	return true;
 }
 
@@ -273,6 +274,7 @@ static void csv_note_type(struct csv_records *r, const struct csv_row *row, size
 	c->has_string |= type == CSV_STRING;
 	if (c->has_number && c->has_string && !c->is_mixed && !r->warning) {
 		c->is_mixed = true;
+		r->is_loss = false;
 		r->warning = arena_printf(&r->arena,
 					  "line %" PRId64 ": column '%s' now has both numbers and "
 					  "strings (--column-type gives it one type)",

@@ -37,6 +37,7 @@ struct csv_records {
 	/* Something that was accepted but may be a mistake, once for each kind or column. The
 	 * caller prints it and sets it to NULL. */
 	const char *warning;
+	bool is_loss; /* that warning is of a row or of cells that may be missing */
 	unsigned warned;
 };
 

@@ -108,6 +108,14 @@ produce() { kavka producer "$T" "$@"; }
 	[ "${#lines[@]}" = 2 ]
 }
 
+@test "producer --quiet: hides remarks on CSV, but not a lost row or missing cells" {
+	run -0 produce --quiet --input csv <<<$'ann,1\nbob,2'
+	out_has "warning: line 1 is taken as the header"
+	run -0 produce --quiet --input csv <<<$'a,b\n1\nx,2\na,b\nx,"1,5"'
+	out_has "warning: line 2 has 1 of 2 cells"
+	[ "${#lines[@]}" = 1 ]
+}
+
 @test "producer --dry-run: warns of what the schema refuses, and registers nothing" {
 	local input=$'{"n":1}\n\n{"n":"x"}\n{}' registry
 	local warning="warning: 2 records would be refused, and a run would stop at line 3: value: n"
