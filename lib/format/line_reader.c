@@ -148,7 +148,8 @@ struct str line_reader_take(struct line_reader *r)
 bool line_is_blank(struct str line)
 {
 	for (size_t i = 0; i < line.len; i++)
-		if (line.data[i] != ' ' && line.data[i] != '\t' && line.data[i] != '\r')
+		if (line.data[i] != ' ' && line.data[i] != '\t' && line.data[i] != '\r' &&
+		    line.data[i] != '\n')
 			return false;
 	return true;
 }

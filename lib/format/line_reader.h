@@ -42,7 +42,7 @@ MUST_USE int line_reader_fill(struct line_reader *r, struct err *err);
 /* Instead of lines: all that was read and not given out yet. */
 struct str line_reader_take(struct line_reader *r);
 
-/* Whether it has nothing but spaces, tabs and carriage returns. */
+/* Whether it has nothing but spaces, tabs and line breaks. */
 bool line_is_blank(struct str line);
 
 #endif

@@ -57,6 +57,7 @@ produce() { kavka producer "$T" "$@"; }
 	printf 'k:a\r\nb\0k:\0k:c' | produce -D '\0' -K:
 	run -0 kavka consumer "$T" --from-beginning -e -q -f '<%s>'
 	out $'<a\r\nb><><c>'
+	produce -D ';' --key-field id <<<'{"id":1};'
 	for wrong in '' '\036' '\x1'; do
 		run -2 produce -D "$wrong"
 	done
