@@ -346,6 +346,8 @@ static int producing_lines(struct producing *p, struct err *err)
 		rc = record_maker_line(&p->maker, line, &record, err);
 		if (rc == E_MALFORMED && record_maker_skips(&p->maker, line))
 			continue;
+		if (rc == E_MALFORMED)
+			producer_explain_array(p, line, err);
 		if (rc == 0 && p->prompts)
 			completer_learn(&p->completer, line);
 		if (rc == 0)

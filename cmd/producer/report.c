@@ -61,6 +61,17 @@ void producer_report_unsent(const struct producing *p)
 			    (long long)p->done_line + 1);
 }
 
+void producer_explain_array(const struct producing *p, struct str line, struct err *err)
+{
+	const struct record_maker *m = &p->maker;
+	const struct err why = *err;
+
+	if (m->line_number == 1 && line.len > 0 && line.data[0] == '[' &&
+	    (m->format == INPUT_JSON || m->key_field))
+		err_set(err, E_MALFORMED, "%s (--input json-array sends the elements of an array)",
+			why.text);
+}
+
 void producer_report_input(const struct producing *p)
 {
 	static const char *const options[] = {[DEFAULT_KEY] = "key",

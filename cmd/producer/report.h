@@ -7,6 +7,7 @@
 
 struct line_record;
 struct producing;
+struct str;
 
 enum failure_stage {
 	FAILURE_OPTIONS,
@@ -37,5 +38,7 @@ void producer_explain_refusal(const struct producing *p, const struct line_recor
 void producer_report_input(const struct producing *p);
 /* Names the first line or file that was not sent. */
 void producer_report_unsent(const struct producing *p);
+/* Adds a hint to the error of a first line that is an array where an object is needed. */
+void producer_explain_array(const struct producing *p, struct str line, struct err *err);
 
 #endif

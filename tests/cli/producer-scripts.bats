@@ -47,6 +47,11 @@ produce() { kavka producer "$T" "$@"; }
 	out_has "line 2: --key-field: the value has no field 'id'"
 	run -1 produce --key-field id <<<text
 	out_has "invalid JSON"
+	[[ $output != *json-array* ]]
+	run -1 produce --key-field id <<<'[{"id":1}]'
+	out_has "--input json-array"
+	run -1 produce --input json <<<'[{"id":1}]'
+	out_has "--input json-array"
 	run -2 produce --key-field a..b
 	run -2 produce --key-field id -K:
 }
