@@ -341,6 +341,9 @@ static int offsets_round(struct offsets_run *run, struct err *err)
 	for (size_t n = 0; n < call_count; n++) {
 		if (rc == 0)
 			rc = offsets_await(run, &parts[n], err);
+		else if (rc == E_INTERRUPTED && parts[n].call->state == CALL_DONE &&
+			 parts[n].call->rc == 0)
+			offsets_answers(run, &parts[n]);
 		client_cancel(parts[n].call);
 		free(parts[n].indexes);
 	}
