@@ -1,6 +1,7 @@
 /* configs: describe and change configs and quotas (kafka-configs). */
 #include "cmd/cli/admin/topic_set.h"
 #include "cmd/cli/kafka_error.h"
+#include "cmd/cli/terminal/view.h"
 #include "cmd/configs/configs_int.h"
 #include "cmd/configs/configs_undo.h"
 #include "cmd/cli/connection/connect_zookeeper.h"
@@ -286,6 +287,11 @@ static int configs_describe(void *ctx, struct err *err)
 	if (rc == 0 && entities_have_type(e, "users") && !entities_have_type(e, "clients") &&
 	    !entities_have_default(e))
 		rc = scram_describe(c, err);
+	if (rc == 0 && view_is_shown(c->run, &c->args->output)) {
+		view_drop_uniform(&c->grid, "TYPE");
+		if (count == 1)
+			view_drop_uniform(&c->grid, "ENTITY");
+	}
 	if (rc == 0 && c->format == OUTPUT_TABLE)
 		grid_print(&c->grid);
 	return rc;

@@ -1,5 +1,6 @@
 /* Lists and describes topics, brokers, loggers, groups and client-metrics subscriptions. */
 #include "cmd/cli/kafka_error.h"
+#include "cmd/cli/terminal/view.h"
 #include "cmd/configs/configs_int.h"
 
 #include "base/mem.h"
@@ -257,6 +258,31 @@ static void describe_begin(const struct configs *c, struct json_out *j,
 	}
 }
 
+/* "DYNAMIC_TOPIC_CONFIG" -> "TOPIC" */
+static const char *source_abbreviate(struct arena *a, const char *source)
+{
+	const char *end = strstr(source, "_CONFIG");
+
+	if (strncmp(source, "DYNAMIC_", strlen("DYNAMIC_")) == 0)
+		source += strlen("DYNAMIC_");
+	return end ? arena_strndup(a, source, (size_t)(end - source)) : source;
+}
+
+static void describe_row(struct configs *c, const struct entity_type *type, struct str name,
+			 const struct describe_configs_response_resource_result *config)
+{
+	const char *key = str_dup(c->arena, config->name).data;
+	const char *value = str_dup(c->arena, value_text(config->value)).data;
+	const char *source = config_source_name(config->config_source);
+
+	if (view_is_shown(c->run, &c->args->output)) {
+		value = view_config_value(c->arena, key, value);
+		source = source_abbreviate(c->arena, source);
+	}
+	grid_add(&c->grid, arena_printf(c->arena, "%.*s", entity_singular_len(type), type->plural),
+		 name.len ? str_dup(c->arena, name).data : "(default)", key, value, source);
+}
+
 static void describe_print(struct configs *c, const struct entity_type *type, struct str name,
 			   const struct describe_configs_response_result *r)
 {
@@ -275,13 +301,7 @@ static void describe_print(struct configs *c, const struct entity_type *type, st
 		else if (c->format == OUTPUT_TEXT)
 			print_config(config);
 		else
-			grid_add(&c->grid,
-				 arena_printf(c->arena, "%.*s", entity_singular_len(type),
-					      type->plural),
-				 name.len ? str_dup(c->arena, name).data : "(default)",
-				 str_dup(c->arena, config->name).data,
-				 str_dup(c->arena, value_text(config->value)).data,
-				 config_source_name(config->config_source));
+			describe_row(c, type, name, config);
 	}
 	if (c->format == OUTPUT_JSON) {
 		json_out_close(&j, ']');

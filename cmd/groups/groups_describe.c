@@ -1,6 +1,8 @@
 /* groups --describe. */
 #include "cmd/cli/kafka_error.h"
+#include "cmd/cli/terminal/view.h"
 #include "cmd/groups/groups_int.h"
+#include "cmd/groups/groups_summary.h"
 
 #include "base/mem.h"
 #include "base/near.h"
@@ -100,6 +102,11 @@ static void describe_print(struct groups *g, const struct group_view *all, size_
 	for (size_t i = 0; i < all_count; i++)
 		if (!omits_caught_up || lag_sum_total(group_lag(&all[i])) != 0)
 			views[count++] = all[i];
+	if (count == 1 && describe_which(g) == GROUPS_TABLE_OFFSETS && g->format == OUTPUT_TABLE &&
+	    view_is_shown(g->run, &g->args->output)) {
+		groups_summarize(g, views);
+		return;
+	}
 	if (g->format == OUTPUT_TABLE) {
 		groups_print_table(g->arena, views, (unsigned)count, describe_which(g),
 				   g->args->age);

@@ -1,5 +1,7 @@
 /* groups --list. */
+#include "cmd/cli/terminal/view.h"
 #include "cmd/groups/groups_int.h"
+#include "cmd/groups/groups_summary.h"
 
 #include "base/java_string.h"
 #include "base/mem.h"
@@ -222,6 +224,8 @@ int groups_run_list(void *ctx, struct err *err)
 	}
 	if (g->format == OUTPUT_JSON)
 		groups_print_list_json(all, (unsigned)kept);
+	else if (view_is_shown(g->run, &args->output))
+		groups_summarize_list(g, all, kept);
 	else if (g->format == OUTPUT_TABLE)
 		groups_print_list_table(g->arena, all, (unsigned)kept);
 	else if (columns.state && g->run->is_apache && !(g->types & GROUPS_CONSUMER))

@@ -92,4 +92,9 @@ void streams_print_reset(struct arena *a, const struct reset_row *rows, unsigned
 const char *group_assignment_text(struct arena *a, const struct group_assignment *items,
 				  unsigned count);
 
+/* The tables of groups_print_list_table() and groups_print_table(), not yet printed. */
+struct grid groups_list_grid(struct arena *a, const struct group_view *groups, unsigned count);
+struct grid groups_grid(struct arena *a, const struct group_view *groups, unsigned count,
+			enum groups_table which, bool shows_age);
+
 #endif

@@ -196,7 +196,7 @@ static enum tone state_tone(struct str state)
 	return str_is(state, "Dead") ? TONE_RED : TONE_YELLOW;
 }
 
-void groups_print_list_table(struct arena *a, const struct group_view *groups, unsigned count)
+struct grid groups_list_grid(struct arena *a, const struct group_view *groups, unsigned count)
 {
 	static const char *const titles[] = {"GROUP", "TYPE", "PROTOCOL", "STATE"};
 	struct grid g;
@@ -207,6 +207,13 @@ void groups_print_list_table(struct arena *a, const struct group_view *groups, u
 			 text_of(a, groups[i].protocol), text_of(a, groups[i].state));
 		grid_tone(&g, 3, state_tone(groups[i].state));
 	}
+	return g;
+}
+
+void groups_print_list_table(struct arena *a, const struct group_view *groups, unsigned count)
+{
+	const struct grid g = groups_list_grid(a, groups, count);
+
 	grid_print(&g);
 }
 
@@ -255,7 +262,7 @@ static void table_state(struct grid *t, const struct group_view *g)
 	grid_tone(t, 2, state_tone(g->state));
 }
 
-void groups_print_table(struct arena *a, const struct group_view *groups, unsigned count,
+struct grid groups_grid(struct arena *a, const struct group_view *groups, unsigned count,
 			enum groups_table which, bool shows_age)
 {
 	static const char *const offsets[] = {"GROUP", "TOPIC", ">PARTITION", ">CURRENT",
@@ -284,6 +291,14 @@ void groups_print_table(struct arena *a, const struct group_view *groups, unsign
 		else
 			table_state(&t, &groups[i]);
 	}
+	return t;
+}
+
+void groups_print_table(struct arena *a, const struct group_view *groups, unsigned count,
+			enum groups_table which, bool shows_age)
+{
+	const struct grid t = groups_grid(a, groups, count, which, shows_age);
+
 	grid_print(&t);
 }
 

@@ -236,6 +236,10 @@ static int check_options(const struct run *run, const struct reassign_args *args
 	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(particular); i++) {
 		size_t len = strlen(particular[i]);
 
+		/* It limits the details of the terminal view, which Apache's tool lacks. */
+		if (!run->is_apache && opt_given(run, "list") &&
+		    strcmp(particular[i], "timeout") == 0)
+			continue;
 		if (opt_given(run, particular[i]) && !word_in(action->needs, particular[i], len) &&
 		    !word_in(action->takes, particular[i], len))
 			rc = err_set(err, E_USAGE,

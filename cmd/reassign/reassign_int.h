@@ -249,4 +249,10 @@ void row_print(struct reassign *r, const struct row *row);
 void row_report(struct reassign *r, const struct row *row);
 void row_end(struct reassign *r);
 
+/* ---- reassign_progress.c ------------------------------------------------------------------ */
+
+/* Adds the bytes copied and remaining to r->grid, which has a row for each of the sorted moves. */
+void reassign_add_progress(struct reassign *r,
+			   const struct list_partition_reassignments_response *current);
+
 #endif

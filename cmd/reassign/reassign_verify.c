@@ -1,6 +1,7 @@
 /* --verify: is everything where the plan wants it? --cancel: what is not there yet stays where it
  * was. */
 #include "cmd/cli/kafka_error.h"
+#include "cmd/cli/terminal/view.h"
 #include "cmd/reassign/reassign_int.h"
 
 #include "client/admin/admin_batch.h"
@@ -451,6 +452,8 @@ static void list_print(struct reassign *r, struct list_partition_reassignments_r
 		for (int32_t i = 0; i < current->topics[t].partitions_count; i++)
 			list_one(r, current->topics[t].name, &current->topics[t].partitions[i]);
 	}
+	if (view_is_shown(r->run, &r->args->output))
+		reassign_add_progress(r, current);
 }
 
 /* Unlike ask_current(), this does not wait out an outage of the controller. */

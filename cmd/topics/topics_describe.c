@@ -1,5 +1,6 @@
 /* topics --describe: Metadata selects the topics, and all other requests go out together. */
 #include "cmd/cli/kafka_error.h"
+#include "cmd/cli/terminal/view.h"
 #include "cmd/topics/topics_int.h"
 #include "cmd/topics/topics_print.h"
 
@@ -24,6 +25,8 @@ struct description {
 	struct call **pages; /* DescribeTopicPartitions */
 	size_t page_count;
 	bool has_tiers; /* with --sizes: a topic is tiered */
+	bool has_summary;
+	const char *overrides; /* for the summary; NULL: unknown */
 };
 
 static struct topic_view *description_find(struct description *d, struct str name)
@@ -214,10 +217,29 @@ static int describe_lacks_configs(struct description *d,
 		*err = why;
 		return why.code;
 	}
-	print_error("%s: %s\n", d->run->name, err_message(&why));
+	if (!d->has_summary || fact_status_of(&why) != FACT_DENIED)
+		print_error("%s: %s\n", d->run->name, err_message(&why));
 	/* The usual ACLs of a producer or consumer do not include DescribeConfigs. */
 	d->t->is_partial |= why.kafka_error != KERR_TOPIC_AUTHORIZATION_FAILED;
 	return 0;
+}
+
+static const char *describe_overrides(struct arena *a,
+				      const struct describe_configs_response_result *from)
+{
+	const char *text = "";
+
+	if (from->configs_count > 1)
+		qsort(from->configs, (size_t)from->configs_count, sizeof(*from->configs),
+		      str_order);
+	for (int32_t i = 0; i < from->configs_count; i++) {
+		const struct describe_configs_response_resource_result *c = &from->configs[i];
+		const struct str value = str_is_null(c->value) ? STR_LIT("null") : c->value;
+
+		if (c->config_source == CONFIG_SOURCE_TOPIC)
+			text = arena_printf(a, "%s %.*s=%.*s", text, STR(c->name), STR(value));
+	}
+	return *text ? text + 1 : "none";
 }
 
 static void describe_take_configs(struct description *d,
@@ -230,6 +252,8 @@ static void describe_take_configs(struct description *d,
 
 	if (!t)
 		return;
+	if (d->has_summary)
+		d->overrides = describe_overrides(a, from);
 	for (int32_t i = 0; i < from->configs_count; i++)
 		count += from->configs[i].config_source != CONFIG_SOURCE_DEFAULT;
 	t->configs = configs = arena_array(a, count + 1, sizeof(*configs));
@@ -472,6 +496,8 @@ int topics_describe(void *ctx, struct err *err)
 	if (rc < 0 || names.count == 0)
 		return rc;
 	d.count = names.count;
+	d.has_summary = d.count == 1 && view_is_shown(t->run, &args->output) &&
+			!topics_report_filters(&d.report) && !args->overrides_only;
 	d.topics = arena_array(t->arena, d.count, sizeof(*d.topics));
 	for (size_t i = 0; i < d.count; i++)
 		d.topics[i] = (struct topic_view){.name = names.items[i], .min_insync_replicas = 1};
@@ -489,7 +515,10 @@ int topics_describe(void *ctx, struct err *err)
 		else
 			topics_print_description(&d.topics[i], &d.report);
 	}
-	if (t->format == OUTPUT_TABLE)
+	if (d.has_summary && grid.row_count > 0)
+		topics_print_summary(t, metadata_index_topic(&t->metadata, names.items[0]), &grid,
+				     d.overrides);
+	else if (t->format == OUTPUT_TABLE)
 		grid_print(&grid);
 	return 0;
 }

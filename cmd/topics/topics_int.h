@@ -176,6 +176,13 @@ void topics_list_json_fields(const struct topics *t, struct json_out *j,
 /* --list with --activity or --idle. */
 MUST_USE int topics_activity(struct topics *t, const struct topic_names *names, struct err *err);
 
+/* ---- topics_summary.c --------------------------------------------------------------------- */
+
+/* Prints the table of all partitions of a topic, which has at least one, with their offsets and a
+ * summary. `overrides` is NULL if they are unknown. */
+void topics_print_summary(struct topics *t, const struct metadata_response_topic *topic,
+			  struct grid *partitions, const char *overrides);
+
 /* ---- topics_create.c ---------------------------------------------------------------------- */
 
 /* "1:2,2:3" -> replicas of each partition. 0 or E_INVALID. */

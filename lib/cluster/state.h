@@ -66,6 +66,7 @@ struct cluster_state {
 	int32_t broker_count, topic_count;
 	struct group_view *groups; /* the visible ones that read topics, sorted */
 	size_t group_count;
+	size_t group_count_max; /* if the caller sets it, more groups than this stay unread */
 	struct {
 		struct fact configs, default_retention, moves, fenced, sizes, offsets, groups;
 	} facts;

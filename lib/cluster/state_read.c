@@ -284,11 +284,18 @@ static int state_read_groups(struct cluster_state *s, struct client *client, uns
 	for (size_t i = 0; i < all.count; i++)
 		if (group_view_reads_topics(&all.groups[i]))
 			all.groups[count++] = all.groups[i];
-	qsort(all.groups, count, sizeof(*all.groups), str_order);
+	if (rc == 0 && s->group_count_max > 0 && count > s->group_count_max) {
+		client_unwant_topic(client, STR_LIT(GROUP_OFFSETS_TOPIC));
+		return 0;
+	}
+	if (count > 0)
+		qsort(all.groups, count, sizeof(*all.groups), str_order);
 	if (rc == 0)
 		rc = admin_groups_read(client, &query, all.groups, count, s->arena, &why);
 	if (rc == 0 && admin_groups_offline_count(client) > 0)
 		err_set(&why, E_OFFLINE, "a partition of " GROUP_OFFSETS_TOPIC " has no leader");
+	if (rc < 0)
+		why.code = rc;
 	state_note(s, &s->facts.groups, &why);
 	client_unwant_topic(client, STR_LIT(GROUP_OFFSETS_TOPIC));
 

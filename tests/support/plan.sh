@@ -207,7 +207,7 @@ apache_lane()
 				grep -vE '/(own|trace)\.bats$'
 		)
 	else
-		apache_broker=(tests/cli/{consumer,groups,producer,topics}.bats)
+		apache_broker=(tests/cli/{consumer,groups,producer,topics,views}.bats)
 		directories=(kavka-first groups) releases=(2.1)
 	fi
 	isolated "answers, kavka and Apache" 400 tests/interop/answers/run

@@ -1,0 +1,118 @@
+#include "cmd/groups/groups_summary.h"
+
+#include "cmd/cli/terminal/view.h"
+
+#include "base/mem.h"
+#include "monitor/glance.h"
+#include "output/escape.h"
+#include "output/print.h"
+
+#include <stdlib.h>
+
+#define TOPICS_SHOWN_MAX 2
+
+/* Completes the groups as far as possible, and returns the state of their topics. */
+static struct cluster_state summary_read(struct groups *g, struct glance *glance,
+					 struct group_view *views, size_t count)
+{
+	const struct group_query query = {.types = GROUPS_ALL, .with_offsets = true};
+	bool needs_reading = count > 0 && g->args->topics.count == 0; /* --topic has read them */
+	struct str *names = NULL;
+	size_t name_count = 0, cap = 0;
+
+	glance_step(glance, 50);
+	if (needs_reading &&
+	    (count > glance->group_count_max ||
+	     admin_groups_read(g->client, &query, views, count, g->arena, NULL) < 0))
+		glance->is_cut_short = true;
+	for (size_t i = 0; i < count; i++) {
+		struct str *topics;
+		size_t topic_count = group_view_input_topics(&views[i], g->arena, &topics);
+
+		for (size_t n = 0; n < topic_count; n++) {
+			names = grow_array(names, name_count, &cap, sizeof(*names));
+			names[name_count++] = topics[n];
+		}
+	}
+	if (names)
+		name_count = names_sort_unique(names, name_count);
+	glance_step(glance, 100);
+
+	struct cluster_state state = glance_topics(glance, names, name_count);
+
+	free(names);
+	glance_read(glance, &state, STATE_OFFSETS, 100);
+	return state;
+}
+
+static const char *summary_topics(struct arena *a, const struct group_view *view)
+{
+	struct str *topics;
+	size_t count = group_view_input_topics(view, a, &topics);
+
+	if (view->error || !view->members || !view->offsets)
+		return NULL;
+	if (count == 0)
+		return "-";
+
+	const char *text = escape_terminal_str(a, topics[0]);
+
+	for (size_t i = 1; i < count && i < TOPICS_SHOWN_MAX; i++)
+		text = arena_printf(a, "%s,%s", text, escape_terminal_str(a, topics[i]));
+	if (count > TOPICS_SHOWN_MAX)
+		return arena_printf(a, "%s +%zu", text, count - TOPICS_SHOWN_MAX);
+	return text;
+}
+
+void groups_summarize_list(struct groups *g, struct group_view *views, size_t count)
+{
+	struct arena *a = g->arena;
+	const char **members = arena_array(a, count + 1, sizeof(*members));
+	const char **lags = arena_array(a, count + 1, sizeof(*lags));
+	const char **topics = arena_array(a, count + 1, sizeof(*topics));
+	struct glance glance;
+
+	if (count > 0)
+		qsort(views, count, sizeof(*views), str_order);
+	glance_init(&glance, g->client, opt_given(g->run, "timeout") ? g->args->timeout_ms : 0);
+
+	struct grid grid = groups_list_grid(a, views, (unsigned)count);
+	struct cluster_state state = summary_read(g, &glance, views, count);
+
+	for (size_t i = 0; i < count; i++) {
+		if (views[i].members && !views[i].error)
+			members[i] = grid_int(&grid, views[i].member_count);
+		lags[i] = glance_lag_text(a, glance_lag(&state, &views[i], STR_NULL));
+		topics[i] = summary_topics(a, &views[i]);
+	}
+	view_add_column(&grid, ">MEMBERS", members);
+	view_add_column(&grid, ">LAG", lags);
+	view_add_column(&grid, "TOPICS", topics);
+	view_drop(&grid, "PROTOCOL");
+	view_truncate(&grid, "TOPICS");
+	view_drop(&grid, "TYPE");
+	grid_print(&grid);
+	view_note_skipped(g->run, &glance);
+	glance_fini(&glance);
+}
+
+void groups_summarize(struct groups *g, const struct group_view *view)
+{
+	struct arena *a = g->arena;
+	struct grid grid = groups_grid(a, view, 1, GROUPS_TABLE_OFFSETS, g->args->age);
+
+	view_drop(&grid, "GROUP");
+	view_truncate(&grid, "MEMBER");
+	view_drop(&grid, "HOST");
+	view_truncate(&grid, "TOPIC");
+	grid_print(&grid);
+	print_byte('\n');
+	view_field(a, "Group:", escape_terminal_str(a, view->id));
+	view_field(a, "State:", escape_terminal_str(a, view->state));
+	view_field(a, "Members:", grid_int(&grid, view->member_count));
+	view_field(a,
+		   "Assignor:", view->strategy.len ? escape_terminal_str(a, view->strategy) : "-");
+	view_field(a, "Total lag:",
+		   arena_printf(a, "%s%s", glance_lag_text(a, group_lag(view)),
+				g->is_visible_only ? " in visible topics" : ""));
+}

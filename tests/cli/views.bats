@@ -1,0 +1,170 @@
+#!/usr/bin/env bats
+# The default views at a terminal of 80 columns. --timeout keeps them complete on a busy machine.
+# bats file_tags=slow
+
+load common
+
+setup_file()
+{
+	# shellcheck disable=SC2119
+	suite_start
+}
+
+teardown_file()
+{
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+	export XDG_STATE_HOME=$PWD/state XDG_CONFIG_HOME=$PWD/config NO_COLOR=1
+	export KAVKA_BOOTSTRAP_SERVERS=$BROKER
+}
+
+teardown()
+{
+	[ -z "${member:-}" ] || kill "$member"
+	# shellcheck disable=SC2154
+	[ ! -d secured ] || "$support_dir/broker" stop "$PWD/secured"
+	[ ! -d state/kavka/labs ] || kavka lab reset --quiet
+}
+
+kavka()
+{
+	timeout 120 "$KAVKA_BIN" "$@" 3>&-
+}
+
+# Six partitions with the offsets 2 to 9 in the first, and a group that lags by 6.
+populate()
+{
+	kavka topics create "$T" -p 6 --config retention.bytes=1073741824 --wait
+	seq 10 | put "$T" -p 0
+	kavka groups reset "$T" -t "$T" --to-offset 4 --execute
+	echo "{\"partitions\":[{\"topic\":\"$T\",\"partition\":0,\"offset\":2}]}" >trim.json
+	kavka delete-records --offset-json-file trim.json
+}
+
+# typed ARGS...: succeeds on a terminal and fits it. Sets $output, with single spaces.
+typed()
+{
+	local command
+
+	command=$(printf '%q ' "$KAVKA_BIN" "$@")
+	SHELL=$BASH timeout 120 script -qec "stty cols 80; $command" /dev/null </dev/null >screen ||
+		{ cat screen; return 1; }
+	tr -d '\r' <screen
+	output=$(tr -d '\r' <screen | tr -s ' ')
+	[ "$(wc -L <screen)" -le 80 ]
+}
+
+# shows PATTERN...: each matches a whole line.
+shows()
+{
+	local pattern
+
+	for pattern; do
+		grep -qxE -- " ?$pattern" <<<"$output" || { echo "missing: $pattern"; return 1; }
+	done
+}
+
+@test "topics describe: offsets and a summary on one screen" {
+	populate
+	typed topics describe "$T" --timeout 60000
+	shows "TOPIC PARTITION LEADER REPLICAS ISR START END" "$T 0 . . . 2 10" "$T 5 . . . 0 0" \
+		"Size: [1-9][0-9]* B on disk, before replication" "Last write: [0-9ms]+ ago" \
+		"Retention: 7d or 1 GiB per partition" "Cleanup: delete" "Minimum ISR: 1" \
+		"Overrides: retention.bytes=1073741824" "Groups: $T \(Empty, lag 6\)"
+	[ "$(wc -l <screen)" -lt 24 ]
+
+	kavka topics create "$T-with-a-name-that-leaves-no-room-for-its-column" --wait \
+		--config cleanup.policy=compact
+	typed topics describe "$T-with.*" --timeout 60000
+	shows "PARTITION LEADER REPLICAS ISR START END" "Last write: never" "Groups: none" \
+		"Retention: no time or size limit"
+}
+
+@test "groups list and describe: members, topics and the total lag" {
+	populate
+	kavka groups reset "a$T" "z$T" -t "$T" --to-latest --execute
+	"$KAVKA_BIN" consumer "$T" --group "z$T" >/dev/null 2>&1 3>&- &
+	member=$!
+	is_assigned() { kavka groups describe "z$T" --json | jq -e '.offsets[5].consumerId'; }
+	wait_for 60 is_assigned
+
+	typed groups list --timeout 60000
+	shows "GROUP TYPE (PROTOCOL )?STATE MEMBERS LAG TOPICS" "$T .* Empty 0 6 $T" \
+		"z$T .* Stable 1 0 $T"
+	grep -F "$T" <<<"$output" | LC_ALL=C sort -c
+	typed groups list --topic "$T" --timeout 60000
+	shows "$T .* Empty 0 6 $T"
+	typed groups describe "$T"
+	shows "State: Empty" "Members: 0" "Total lag: 6"
+	typed groups describe "z$T"
+	shows "State: Stable" "Members: 1" "Assignor: (range|uniform)" "Total lag: 0"
+}
+
+@test "configs describe: durations and sizes beside the numbers" {
+	populate
+	typed configs describe --topic "$T" --all
+	shows "retention.ms 604800000 \(7d\) DEFAULT" "retention.bytes 1073741824 \(1 GiB\) TOPIC" \
+		"max.message.bytes 1048588 \(~1.0 MiB\) DEFAULT" "segment.jitter.ms 0 DEFAULT"
+}
+
+@test "an explicit --output prints the same as in a pipe" {
+	populate
+	for line in "topics describe $T" "groups list --topic $T" "groups describe $T" \
+		"configs describe --topic $T" "reassign --list"; do
+		read -ra words <<<"$line --output table"
+		typed "${words[@]}" || true # it need not fit
+		[ "$output" = "$(kavka "${words[@]}" | tr -s ' ')" ]
+	done
+}
+
+@test "with only a consumer's ACLs, denied details are unknown" {
+	BROKER=$("$support_dir/broker" start "$PWD/secured" allow.everyone.if.no.acl.found=true \
+		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer)
+	KAVKA_BOOTSTRAP_SERVERS=$BROKER
+	populate
+	kavka acls add --allow-principal User:ANONYMOUS --consumer -t "$T" -g "$T"
+	# The broker itself is anonymous too. This denies all else on the cluster, even a listing.
+	run kavka acls add --allow-principal User:ANONYMOUS --cluster --operation ClusterAction
+	is_denied() { ! kavka acls list; }
+	wait_for 60 is_denied
+
+	typed topics describe "$T" --timeout 60000
+	shows "$T 0 . . . 2 10" "Last write: [0-9ms]+ ago" "Groups: $T \(Empty, lag 6\)" \
+		{Size,Retention,Cleanup,"Minimum ISR",Overrides}": unknown \(denied\)" "others unknown"
+	typed groups list --timeout 60000
+	shows "$T .* Empty 0 6 $T"
+	typed groups describe "$T"
+	shows "Total lag: 6 in visible topics"
+}
+
+@test "reassign --list: bytes copied and remaining; a frozen broker's details are unknown" {
+	[ "$KAVKA_BROKER" = kavka ] || skip "needs a lab"
+	unset KAVKA_BOOTSTRAP_SERVERS
+	kavka lab up 3 --port 0 --config kavka.shards=1 --config replica.fetch.max.bytes=1000 \
+		--config broker.session.timeout.ms=600000
+	kavka topics create "$T" --replica-assignment 1 --wait
+	seq -f %01000.0f 5000 | kavka producer "$T"
+	echo "{\"partitions\":[{\"topic\":\"$T\",\"partition\":0,\"replicas\":[2]}]}" >plan.json
+	kavka reassign --execute --reassignment-json-file plan.json --throttle 1
+	is_copying()
+	{
+		typed reassign --list --timeout 60000 &&
+			shows "TOPIC PARTITION REPLICAS ADDING REMOVING COPIED REMAINING" \
+				"$T 0 2,1 2 1 [0-9.]+ [KMi]*B [0-9.]+ [KM]iB"
+	}
+	wait_for 60 is_copying
+
+	kavka topics create split --replica-assignment 3,1 --wait
+	kavka lab pause 3
+	# The description itself is partial until a frozen controller is replaced.
+	has_live_offsets() { typed topics describe split && shows "split 1 1 1 1 0 0"; }
+	wait_for 100 has_live_offsets
+	shows "split 0 3 3 3 unknown unknown"
+	shows "Groups: unknown" "kavka topics: skipped .*--timeout 30000 reads them"
+	kavka lab resume 3
+}
