@@ -8,6 +8,12 @@ import { shellShow } from "./shell.js";
 import { table } from "./table.js";
 import { count, duration, instant, partitionName, rate, unknown } from "./words.js";
 
+/* The server sends a partition's lag only if it is not this difference. null: unknown. */
+export function lagOf({ lag, currentOffset }, end = null) {
+	if (lag !== undefined) return lag;
+	return end === null || currentOffset === null ? null : Math.max(0, end - currentOffset);
+}
+
 /* The age of the oldest unread record in milliseconds; null if it is unknown. */
 function age({ unreadSince }) {
 	return unreadSince === null ? null : cluster.timestamp - (unreadSince ?? cluster.timestamp);
@@ -191,11 +197,10 @@ function offsetRows({ offsets, assignments }) {
 
 	return offsets.map((one) => {
 		const end = topics.get(one.topic)?.[one.partition]?.logEndOffset ?? null;
-		const isKnown = end !== null && one.currentOffset !== null;
 
 		return {
-			lag: isKnown ? Math.max(0, end - one.currentOffset) : null,
-			...one /* has the lag if it is not this difference */,
+			...one,
+			lag: lagOf(one, end),
 			logEndOffset: end,
 			readers: readers.get(partition(one))?.map(({ name }) => name) ?? [],
 		};

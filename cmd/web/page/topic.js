@@ -1,20 +1,33 @@
 /* One topic: its partitions, its log, its records, its configs. */
 import { charts } from "./chart.js";
-import { address, el, setAttribute, setText, showEach } from "./dom.js";
+import { address, el, linkTo, setAttribute, setText, showEach } from "./dom.js";
 import { openDialog } from "./dialog.js";
+import { lagOf } from "./groups.js";
 import { logPart } from "./log.js";
 import { changeProps } from "./protect.js";
 import { recordsPart } from "./records.js";
 import { about, cluster, outOfSync, run } from "./server.js";
 import { shellShow } from "./shell.js";
 import { table } from "./table.js";
-import { bytes, count, list, rate } from "./words.js";
+import { bytes, configUnit, count, list, rate, unknown } from "./words.js";
 import { writeRecord } from "./write.js";
 
 /* --topic is a regular expression if no topic has that name: "a.b" would then change "a-b". */
 const exactly = (topic) => topic.replace(/[^\w-]/g, "\\$&");
 
 /* ---- Partitions --------------------------------------------------------------------------- */
+
+/* The groups that read the topic, with their lag in it. */
+function readersOf(topic, partitions) {
+	return cluster.groups.flatMap(({ group, state, members, offsets }) => {
+		const lags = offsets
+			.filter((one) => one.topic === topic)
+			.map((one) => lagOf(one, partitions[one.partition]?.logEndOffset));
+		const lag = lags.includes(null) ? null : lags.reduce((a, b) => a + b, 0);
+
+		return lags.length > 0 ? [{ group, state, members, lag }] : [];
+	});
+}
 
 function partitionsPart({ topic }) {
 	const partitions = table({
@@ -34,14 +47,28 @@ function partitionsPart({ topic }) {
 			["Records/s", (p) => p.messagesPerSecond, rate, "number minor"],
 		],
 	});
+	const groups = table({
+		label: "Groups",
+		empty: "No group is known to read this topic.",
+		key: (group) => group.group,
+		columns: [
+			["Group", (group) => group.group, linkTo("groups")],
+			["State", (group) => group.state ?? unknown],
+			["Members", (group) => group.members, count, "number minor"],
+			["Lag", (group) => group.lag, count, "number"],
+		],
+	});
 	const trend = charts(["Records/s", `rate ${topic}`]);
 
 	shellShow({ command: "topics describe", options: { topic } });
 	return {
-		node: el("div", trend.node, partitions.node),
+		node: el("div", trend.node, partitions.node, el("h2", "Groups"), groups.node),
 		tell() {
+			const now = cluster.topics.find((t) => t.topic === topic)?.partitions ?? [];
+
 			trend.update();
-			partitions.update(cluster.topics.find((t) => t.topic === topic)?.partitions ?? []);
+			partitions.update(now);
+			groups.update(readersOf(topic, now));
 		},
 	};
 }
@@ -130,8 +157,11 @@ function configsPart({ topic }) {
 				),
 			),
 			update(now) {
+				const unit = configUnit(now);
+				const text = unit ? `${now.value} (${unit})` : now.value || "(empty)";
+
 				config = now;
-				setText(value, now.sensitive ? "(sensitive)" : now.value || "(empty)");
+				setText(value, now.sensitive ? "(sensitive)" : text);
 				setText(source, sources[now.source] ?? now.source);
 				setAttribute(source, "data-source", now.source);
 				back.hidden = now.source !== "DYNAMIC_TOPIC_CONFIG";

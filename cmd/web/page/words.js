@@ -45,6 +45,21 @@ export function duration(milliseconds) {
 	return hours < 24 ? `${hours}h${rest(minutes)}m` : `${Math.floor(hours / 24)}d`;
 }
 
+/* A config's duration or size as kavka configs prints it: "7d", "~1.0 MiB". Otherwise null. */
+export function configUnit({ name, value }) {
+	const times = { d: 86400000, h: 3600000, min: 60000, s: 1000 };
+	const sizes = { " TiB": 2 ** 40, " GiB": 2 ** 30, " MiB": 2 ** 20, " KiB": 2 ** 10 };
+	const number = Number(value);
+
+	if (!/\.ms$|\.bytes/.test(name) || !Number.isSafeInteger(number)) return null;
+	for (const [unit, size] of Object.entries(name.endsWith(".ms") ? times : sizes)) {
+		if (number < size) continue;
+		if ((number * 10) % size === 0) return `${number / size}${unit}`;
+		return `~${(number / size).toFixed(1)}${unit}`;
+	}
+	return null;
+}
+
 /* "1 topic", "3 topics" */
 export function some(number, one, many = `${one}s`) {
 	return `${count(number)} ${number === 1 ? one : many}`;
