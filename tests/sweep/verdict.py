@@ -1,0 +1,123 @@
+"""Compares a disturbed run with the undisturbed one, its baseline."""
+
+import collections
+import json
+import re
+from dataclasses import dataclass
+
+from denials import Denial
+from faults import LOST, Fault
+
+WRONG_PASSWORD = "wrong-password"
+KILLED = "killed-broker"
+STATUS_MAX = 8
+
+# Members and texts that differ between any two runs.
+VARYING = (r"\.(time|timestamp|milliseconds|seconds|topicId|usableBytes|freeBytes|\w+Ms)$"
+           r"|\.events\b|quorum.*(Offset|Watermark|lag)")
+MASKS = [(r"x\d{5}", "@"), (r"127\.0\.0\.1:\d+", "ADDRESS"), (r"\(\+-\d+", "(MARGIN"),
+         (r"\d{4}-\d\d-\d\d[T ][\d:.,]+", "TIME"), (r"-?\b[\d.]+ ?(ms|s|seconds?)\b", "DURATION")]
+# Those that a failover changes.
+PLACEMENT = r"(?i)leader|isr|elr|replica|broker|coordinator|controller|observer|size|bytes"
+
+# How a run says what it is missing.
+DENIED = r"(?i)authoriz|denied|\bACLs?\b|permission|hid(den|e)|visible|may not|not allowed"
+REFUSED = r"(?i)authentication"
+FAILED = (r"(?i)error|fail|timed? ?out|cannot|could not|unknown|unavailable|unreachable|incomplete"
+          r"|retrying|no response|not (known|checked|available|respond)|closed|missing|trouble")
+
+
+def mask(text):
+    for pattern, name in MASKS:
+        text = re.sub(pattern, name, text)
+    return text
+
+
+def leaves(path, value):
+    """The elements of an array share a path, because their order is not compared."""
+    if isinstance(value, dict):
+        for name, member in value.items():
+            yield from leaves(f"{path}.{name}", member)
+    elif isinstance(value, list):
+        for element in value:
+            yield from leaves(path, element)
+    else:
+        yield path, value
+
+
+def parse(text):
+    """One JSON document, or lines of JSON or text."""
+    try:
+        return json.loads(text)
+    except ValueError:
+        lines = text.splitlines()
+        return " ".join(text.split()) if lines == [text] else list(map(parse, lines))
+
+
+@dataclass
+class Outcome:
+    status: int | None
+    out: str
+    err: str
+    effect: str
+    requests: dict
+
+    def __str__(self):
+        return f"status {self.status}\n{self.out}{self.err}{self.effect}"
+
+    def members(self, *ignored):
+        """Counts each (path, value). A line that is not JSON is one member."""
+        patterns = [re.compile(pattern) for pattern in (VARYING, *ignored) if pattern]
+        return collections.Counter(
+            (path, value) for stream in ("out", "err", "effect")
+            for path, value in leaves(stream, parse(mask(getattr(self, stream))))
+            if not any(pattern.search(path) for pattern in patterns))
+
+
+def show(members):
+    return ", ".join(f"{path}={value}"[:200] for path, value in list(members)[:4]) or "nothing"
+
+
+def judge(case, baseline, disturbance, outcome):
+    """Returns what is wrong with the outcome, or None."""
+    if outcome == baseline:
+        return None
+    ignored = (case.varies, PLACEMENT if disturbance == KILLED else "")
+    before, after = baseline.members(*ignored), outcome.members(*ignored)
+    lost, gained = before - after, after - before
+    news = "\n".join(f"{path} {value}" for path, value in outcome.members() - baseline.members()
+                     if value and not path.startswith("effect"))
+    difference = f"status {outcome.status}; lost {show(lost)}; gained {show(gained)}"
+    has_same_status = outcome.status == baseline.status
+    is_fault = isinstance(disturbance, Fault)
+
+    if outcome.status is None:
+        if is_fault and not disturbance.number and re.search(FAILED, news):
+            return None
+        return f"hangs: {difference}"
+    if not 0 <= outcome.status <= STATUS_MAX:
+        return f"crashes: {difference}"
+    if has_same_status and not lost and all(path == "err" for path, _ in gained):
+        return None
+    if disturbance is None:
+        return f"is not repeatable: {difference}"
+    if is_fault and disturbance.number:
+        if disturbance.failure != LOST or disturbance.request != case.unrepeatable:
+            return f"is changed by one transient failure: {difference}"
+    if disturbance == KILLED and case.is_job:
+        return f"does not outlast the failover: {difference}"
+
+    if isinstance(disturbance, Denial):
+        is_reported = re.search(DENIED, news)
+        # To this user, the hidden objects do not exist.
+        if case.is_listing and disturbance.operation == "All":
+            return None
+    elif disturbance == WRONG_PASSWORD:
+        is_reported = re.search(REFUSED, news)
+    else:
+        is_reported = re.search(FAILED, news) or (news and outcome.status and not has_same_status)
+    # A null says that a member, and all below it, is not known.
+    nulls = tuple(path for path, value in gained if value is None)
+    if has_same_status and len(nulls) == len(gained):
+        is_reported = is_reported or all(path.startswith(nulls) for path, _ in lost)
+    return None if is_reported else f"does not say what is missing: {difference}"
