@@ -52,8 +52,6 @@ const char *aws_region_domain(const char *region);
 
 /* Whether AWS's SDKs retry a response with this status and error code, which may be NULL. */
 bool aws_error_is_transient(long status, const char *code);
-/* The same for a request without a response. */
-bool aws_failure_is_transient(enum http_failure failure);
 
 /* NULL where nothing is set. */
 struct aws_s3_settings {

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/rng.h"
 #include "base/say.h"
+#include "http/transient.h"
 
 #include <poll.h>
 #include <stdlib.h>
@@ -42,12 +43,7 @@ bool aws_error_is_transient(long status, const char *code)
 	for (size_t i = 0; code && i < ARRAY_LEN(codes); i++)
 		if (strcmp(code, codes[i]) == 0)
 			return true;
-	return status == 408 || status == 429 || (status >= 500 && status != 501);
-}
-
-bool aws_failure_is_transient(enum http_failure failure)
-{
-	return failure != HTTP_FAILURE_URL && failure != HTTP_FAILURE_SERVER_CERTIFICATE;
+	return http_status_is_transient(status);
 }
 
 static long retry_attempt_count(const struct aws_site *site, struct arena *arena)
@@ -61,13 +57,13 @@ static long retry_attempt_count(const struct aws_site *site, struct arena *arena
 }
 
 /* False if the wait would pass the deadline, or a signal has ended it. */
-static bool retry_wait(int64_t limit_ms, int64_t deadline_ms)
+static bool retry_wait(int64_t limit_ms, int64_t retry_after_ms, int64_t deadline_ms)
 {
 	uint32_t random;
 
 	rng_system(&random, sizeof(random));
 
-	int64_t wait_ms = limit_ms - random % (limit_ms / 2);
+	int64_t wait_ms = MAX(limit_ms - random % (limit_ms / 2), retry_after_ms);
 
 	return clock_mono_ms() + wait_ms < deadline_ms && poll(NULL, 0, (int)wait_ms) == 0;
 }
@@ -91,14 +87,14 @@ int aws_fetch(const struct http_request *request, const struct aws_site *site, s
 
 		const char *code = aws_sts_element(*body, "Code", arena);
 		bool is_transient = rc == E_UNREACHABLE
-					    ? aws_failure_is_transient(result.failure)
+					    ? http_failure_is_transient(result.failure)
 					    : aws_error_is_transient(result.status, code);
 		int64_t backoff_ms = result.status / 100 == 4 ? THROTTLED_BACKOFF_MS : BACKOFF_MS;
 
 		if (!is_transient)
 			return err_set(err, rc, "%s", err_message(&why));
 		if (retry_count + 1 >= retry_attempt_count(site, arena) ||
-		    !retry_wait(backoff_ms << retry_count, deadline_ms))
+		    !retry_wait(backoff_ms << retry_count, result.retry_after_ms, deadline_ms))
 			return err_set(err, E_UNREACHABLE, "%s", err_message(&why));
 		say_debug("%s; retrying", err_message(&why));
 	}

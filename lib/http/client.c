@@ -409,8 +409,12 @@ int http_client_send(struct http_client *client, const struct http_request *requ
 	lib.curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, why);
 
 	CURLcode code = lib.curl_easy_perform(curl);
+	curl_off_t retry_after_s = 0;
 	long sent_bytes = 0;
 
+	lib.curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &retry_after_s);
+	if (retry_after_s > 0)
+		result->retry_after_ms = MIN(retry_after_s, INT32_MAX) * 1000;
 	lib.curl_easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &sent_bytes);
 	if (code == CURLE_OK)
 		lib.curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &result->status);

@@ -82,6 +82,7 @@ enum http_failure {
 
 struct http_result {
 	long status;               /* after success */
+	int64_t retry_after_ms;    /* likewise; 0 without that header */
 	enum http_failure failure; /* after E_UNREACHABLE */
 };
 

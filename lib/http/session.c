@@ -1,3 +1,4 @@
+#define SAY_PLACE "http"
 #include "http/session.h"
 
 #include "base/clock.h"
@@ -5,7 +6,9 @@
 #include "base/mem.h"
 #include "base/os/libc.h"
 #include "base/redact.h"
+#include "base/say.h"
 #include "http/java_proxy.h"
+#include "http/transient.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -16,7 +19,10 @@
 #define BACKOFF_MS 200       /* between rounds, times their number */
 #define BACKOFF_MS_MAX 800   /* however many rounds have failed */
 #define INTERRUPT_POLL_MS 50 /* between calls of is_interrupted() during a backoff */
+#define SILENT_WAIT_MS 3000  /* a longer wait for Retry-After is announced */
 #define FAIL_FAST_MS 3000    /* after an outage, calls repeat its error without a request */
+/* For a session without a timeout. */
+#define RETRY_AFTER_MS_MAX 60000
 /* Of an unavailable address's own message, so that the failures of several fit into one error. */
 #define MESSAGE_BYTES_MAX 300
 
@@ -33,8 +39,17 @@ struct http_session {
 	size_t address_count;
 	size_t current;     /* the address that is tried first */
 	bool has_connected; /* the last request may have arrived */
+	bool has_responded; /* to any request */
 	int64_t outage_ms;  /* when the last call found all addresses unreachable, or 0 */
 	struct err last_error;
+};
+
+/* The attempts of one request. A round tries each address at most once. */
+struct rounds {
+	int64_t start_ms, count;
+	/* Of the current round. */
+	bool is_transient;
+	int64_t retry_after_ms;
 };
 
 /* ---- Setting up --------------------------------------------------------------------------- */
@@ -404,22 +419,22 @@ static const char *response_message(const json_t *json)
 	return json_string_value(json_object_get(json, "message"));
 }
 
-/* Status 408, 429 or 5xx. */
-static int response_unavailable(const struct http_session *s, const struct http_exchange *x,
+/* Describes status 408, 429 or 5xx, and returns `rc`. */
+static int response_unavailable(const struct http_session *s, const struct http_exchange *x, int rc,
 				struct err *err)
 {
 	json_t *json = response_load(x);
 	const char *message = response_message(json);
 
 	if (message) {
-		err_set(err, E_AGAIN, "%s: unavailable (HTTP %ld): %.*s", x->url, x->status,
+		err_set(err, rc, "%s: unavailable (HTTP %ld): %.*s", x->url, x->status,
 			MESSAGE_BYTES_MAX, message);
 	} else {
-		err_set(err, E_AGAIN, "%s: unavailable (HTTP %ld)", x->url, x->status);
-		session_mention_proxy(s, x->url, E_AGAIN, err);
+		err_set(err, rc, "%s: unavailable (HTTP %ld)", x->url, x->status);
+		session_mention_proxy(s, x->url, rc, err);
 	}
 	json_decref(json);
-	return E_AGAIN;
+	return rc;
 }
 
 int http_session_parse(const struct http_session *s, const struct http_exchange *x, json_t **out,
@@ -438,6 +453,8 @@ int http_session_parse(const struct http_session *s, const struct http_exchange 
 
 	if (x->status == 401 || x->status == 403)
 		rc = response_denied(s, x, message, err);
+	else if (!message && http_status_is_transient(x->status))
+		rc = response_unavailable(s, x, E_INVALID, err);
 	else if (!message)
 		rc = session_mention_proxy(s, x->url, response_unexpected(s, x, err), err);
 	else
@@ -458,7 +475,8 @@ static int session_load(const struct http_session *s, struct err *err)
 }
 
 /* Sends the request once, to the current address. */
-static int session_attempt(struct http_session *s, struct http_exchange *x, struct err *err)
+static int session_attempt(struct http_session *s, struct http_exchange *x, struct rounds *rounds,
+			   struct err *err)
 {
 	const struct http_config *c = &s->config;
 	const struct address *address = &s->addresses[s->current];
@@ -493,8 +511,15 @@ static int session_attempt(struct http_session *s, struct http_exchange *x, stru
 	s->has_connected = result.failure != HTTP_FAILURE_RESOLVE &&
 			   result.failure != HTTP_FAILURE_CONNECT &&
 			   result.failure != HTTP_FAILURE_CONNECT_TIMEOUT;
+	s->has_responded |= rc == 0;
+	rounds->is_transient |= http_status_is_transient(result.status);
+	rounds->retry_after_ms = MAX(rounds->retry_after_ms, result.retry_after_ms);
 	if (rc == E_UNREACHABLE) {
+		bool was_reached = s->has_connected || s->has_responded;
+
 		rc = session_explain(s, x->url, result.failure, why.text, err);
+		if (c->is_patient || (was_reached && rc != E_TIMEOUT))
+			rounds->is_transient |= http_failure_is_transient(result.failure);
 		return session_mention_proxy(s, x->url, rc, err);
 	}
 	return rc < 0 ? err_set(err, rc, "%s: %s", x->url, why.text) : 0;
@@ -505,6 +530,58 @@ static void session_fail_over(struct http_session *s)
 	s->current = (s->current + 1) % s->address_count;
 }
 
+/* How long to wait after a round; negative if it was the last. */
+static int64_t rounds_backoff_ms(const struct rounds *rounds, const struct http_config *c)
+{
+	int64_t backoff_ms = MIN(rounds->count * BACKOFF_MS, BACKOFF_MS_MAX);
+	int64_t spent_ms = clock_mono_ms() - rounds->start_ms;
+	int64_t timeout_ms = c->timeout_ms > 0 ? c->timeout_ms : RETRY_AFTER_MS_MAX;
+
+	if (!rounds->is_transient)
+		return -1;
+	if (c->is_patient) {
+		int64_t asked_ms = MIN(rounds->retry_after_ms, timeout_ms);
+
+		if (rounds->count > c->retry_count && spent_ms >= c->retry_ms)
+			return -1;
+		return MAX(backoff_ms, asked_ms);
+	}
+	if (rounds->retry_after_ms > 0)
+		return spent_ms + rounds->retry_after_ms < timeout_ms ? rounds->retry_after_ms : -1;
+	return rounds->count < ROUNDS ? backoff_ms : -1;
+}
+
+/* Returns 1 after the backoff if another round follows, else 0 or E_INTERRUPTED. */
+static int rounds_await_next(struct rounds *rounds, const struct http_config *c, const char *url,
+			     struct err *err)
+{
+	rounds->count++;
+
+	int64_t backoff_ms = rounds_backoff_ms(rounds, c);
+	int64_t end_ms = clock_mono_ms() + backoff_ms;
+
+	if (backoff_ms < 0)
+		return 0;
+	if (rounds->retry_after_ms > 0 && end_ms - rounds->start_ms > SILENT_WAIT_MS)
+		say_warn("%s %s is busy; retrying in %lld s", c->service->name, url,
+			 (long long)backoff_ms / 1000);
+	while (clock_mono_ms() < end_ms) {
+		nanosleep(&(struct timespec){.tv_nsec = INTERRUPT_POLL_MS * 1000000L}, NULL);
+		if (c->is_interrupted && c->is_interrupted())
+			return err_set(err, E_INTERRUPTED, "%s: interrupted", url);
+	}
+	rounds->is_transient = false;
+	rounds->retry_after_ms = 0;
+	return 1;
+}
+
+/* A second DELETE would report that the first has left nothing to delete. */
+static bool exchange_is_repeatable(const struct http_exchange *x)
+{
+	return strcmp(x->method, "GET") == 0 || strcmp(x->method, "PUT") == 0 ||
+	       http_status_is_deferral(x->status);
+}
+
 int http_session_send(struct http_session *s, struct http_exchange *x, struct err *err)
 {
 	int rc = session_guard(s, x, err);
@@ -513,74 +590,65 @@ int http_session_send(struct http_session *s, struct http_exchange *x, struct er
 		rc = session_load(s, err);
 	if (rc < 0)
 		return rc;
-	for (size_t i = 0; i < s->address_count; i++) {
-		rc = session_attempt(s, x, err);
-		if (s->has_connected)
-			break;
-		session_fail_over(s);
+	for (struct rounds rounds = {.start_ms = clock_mono_ms()};;) {
+		for (size_t i = 0; i < s->address_count; i++) {
+			rounds.is_transient = false; /* only the last address counts */
+			rc = session_attempt(s, x, &rounds, err);
+			if (s->has_connected)
+				break;
+			session_fail_over(s);
+		}
+		if (!x->may_retry || !exchange_is_repeatable(x))
+			return rc;
+
+		int next = rounds_await_next(&rounds, &s->config, x->url, err);
+
+		if (next <= 0)
+			return next < 0 ? next : rc;
 	}
-	return rc;
 }
 
 /* Tries each address until one is available. Otherwise the message lists the failures of all, and
- * the code is that of the last: E_AGAIN if it is up but unavailable. */
-static int session_round(struct http_session *s, struct http_exchange *x, json_t **out,
+ * the code is that of the last. */
+static int session_round(struct http_session *s, struct http_exchange *x, struct rounds *rounds,
 			 struct err *err)
 {
 	struct out failures;
 	int rc = 0;
 
 	out_init(&failures, ERR_TEXT_MAX);
-	for (size_t i = 0; i < s->address_count; i++) {
+	for (size_t i = 0; i < s->address_count && rc != E_INTERRUPTED; i++) {
 		struct err why = {0};
 
-		rc = session_attempt(s, x, &why);
-		if (rc == 0 && x->status < 500 && x->status != 408 && x->status != 429) {
-			out_fini(&failures);
-			return http_session_parse(s, x, out, err);
-		}
-		if (rc == E_INTERRUPTED) {
-			out_fini(&failures);
-			return err_set(err, rc, "%s", why.text);
-		}
+		rc = session_attempt(s, x, rounds, &why);
+		if (rc == 0 && x->status < 500 && !http_status_is_deferral(x->status))
+			break;
 		if (rc == 0)
-			rc = response_unavailable(s, x, &why);
+			rc = response_unavailable(s, x, E_UNREACHABLE, &why);
 		out_printf(&failures, "%s%s", failures.len > 0 ? "; " : "", why.text);
 		session_fail_over(s);
 	}
-	err_set(err, rc, "%.*s", (int)failures.len, (const char *)failures.data);
+	if (rc < 0)
+		err_set(err, rc, "%.*s", (int)failures.len, (const char *)failures.data);
 	out_fini(&failures);
 	return rc;
-}
-
-static bool session_should_retry(const struct http_config *c, int rc, int64_t round,
-				 int64_t start_ms)
-{
-	if (!c->is_patient)
-		return rc == E_AGAIN && round < ROUNDS;
-	if (rc != E_AGAIN && rc != E_UNREACHABLE && rc != E_TIMEOUT)
-		return false;
-	return round <= c->retry_count || clock_mono_ms() - start_ms < c->retry_ms;
 }
 
 static int session_retry(struct http_session *s, struct http_exchange *x, json_t **out,
 			 struct err *err)
 {
-	const struct http_config *c = &s->config;
-	int64_t start_ms = clock_mono_ms();
+	for (struct rounds rounds = {.start_ms = clock_mono_ms()};;) {
+		int rc = session_round(s, x, &rounds, err);
 
-	for (int64_t round = 1;; round++) {
-		int64_t backoff_ms = MIN(round * BACKOFF_MS, BACKOFF_MS_MAX);
-		int rc = session_round(s, x, out, err);
+		if (rc == 0)
+			return http_session_parse(s, x, out, err);
+		if (rc == E_INTERRUPTED)
+			return rc;
 
-		if (!session_should_retry(c, rc, round, start_ms))
-			return rc == E_AGAIN ? E_UNREACHABLE : rc;
-		for (; backoff_ms > 0; backoff_ms -= INTERRUPT_POLL_MS) {
-			nanosleep(&(struct timespec){.tv_nsec = INTERRUPT_POLL_MS * 1000000L},
-				  NULL);
-			if (c->is_interrupted && c->is_interrupted())
-				return err_set(err, E_INTERRUPTED, "%s: interrupted", x->url);
-		}
+		int next = rounds_await_next(&rounds, &s->config, x->url, err);
+
+		if (next <= 0)
+			return next < 0 ? next : rc;
 	}
 }
 

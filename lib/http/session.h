@@ -6,6 +6,9 @@
  *	rc = http_session_call(session, "GET", "/subjects", NULL, &json, &err);
  *	http_session_free(session);
  *
+ * A transient failure (http/transient.h) is retried once, and a response with Retry-After as often
+ * as fits into the timeout. A timeout is not retried, nor is a refused first connection.
+ *
  * Calls block. A session belongs to one thread at a time. */
 #ifndef KAVKA_HTTP_SESSION_H
 #define KAVKA_HTTP_SESSION_H
@@ -82,6 +85,7 @@ struct http_exchange {
 	struct str body;                  /* null: none */
 	const struct http_field *headers; /* as in struct http_request */
 	struct out response;              /* initialized by the caller */
+	bool may_retry;                   /* where the method or the status makes it safe */
 	long status;
 	const char *url; /* that responded; valid until http_session_free() */
 };

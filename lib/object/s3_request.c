@@ -13,6 +13,7 @@
 #include "base/openssl.h"
 #include "base/rng.h"
 #include "base/say.h"
+#include "http/transient.h"
 #include "wire/base64.h"
 
 #include <ctype.h>
@@ -42,6 +43,7 @@ struct attempt {
 	char region[S3_REGION_LEN_MAX + 1];
 	const char *host;
 	int stream_rc; /* of the callback that failed */
+	int64_t retry_after_ms;
 };
 
 void s3_request_init(struct s3_request *r, struct object_call *call, const char *method)
@@ -481,7 +483,7 @@ static int attempt_failure(const struct attempt *a, int rc, enum http_failure fa
 			   const struct err *why)
 {
 	err_set(a->request->call->err, rc, "%s: %s", a->host, err_message(why));
-	return rc == E_UNREACHABLE && aws_failure_is_transient(failure) ? RETRY : E_INVALID;
+	return rc == E_UNREACHABLE && http_failure_is_transient(failure) ? RETRY : E_INVALID;
 }
 
 static int attempt_exchange(struct attempt *a, struct http_client *client)
@@ -517,6 +519,7 @@ static int attempt_exchange(struct attempt *a, struct http_client *client)
 	int rc = http_client_send(client, &request, &body, &result, &why);
 
 	r->response.status = result.status;
+	a->retry_after_ms = MIN(result.retry_after_ms, s3->silence_ms);
 	if (a->stream_rc < 0)
 		rc = a->stream_rc;
 	else if (rc < 0)
@@ -560,15 +563,16 @@ static int attempt_run(struct attempt *a)
 	return rc;
 }
 
-/* Waits between half and all of `limit_ms`, so that clients that failed together spread out. */
-static int back_off(struct object_call *call, int64_t limit_ms)
+/* Waits between half and all of `limit_ms`, so that clients that failed together spread out,
+ * but at least `min_ms`. */
+static int back_off(struct object_call *call, int64_t limit_ms, int64_t min_ms)
 {
 	uint32_t random;
 	int rc = 0;
 
 	rng_system(&random, sizeof(random));
 
-	int64_t end_ms = clock_mono_ms() + limit_ms - random % (limit_ms / 2 + 1);
+	int64_t end_ms = clock_mono_ms() + MAX(limit_ms - random % (limit_ms / 2 + 1), min_ms);
 
 	for (int64_t left_ms = 1; rc == 0 && left_ms > 0; left_ms = end_ms - clock_mono_ms()) {
 		poll(NULL, 0, (int)MIN(left_ms, BACKOFF_POLL_MS));
@@ -597,7 +601,7 @@ int s3_send(struct s3_request *r)
 			return E_UNREACHABLE;
 		say_debug("%s %s/%s: %s; retrying", r->method, s3->store.url, r->call->key,
 			  err_message(r->call->err));
-		rc = back_off(r->call, backoff_ms);
+		rc = back_off(r->call, backoff_ms, a.retry_after_ms);
 		backoff_ms = MIN(2 * backoff_ms, BACKOFF_MS_MAX);
 	}
 	return rc;

@@ -173,7 +173,8 @@ int rest_session_request(struct rest_session *s, const char *method, const char 
 
 	int64_t deadline_ms = clock_mono_ms() + s->args->timeout_ms;
 	char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-	struct http_exchange x = {.method = method, .path = path, .body = str_of(text)};
+	struct http_exchange x = {
+		.method = method, .path = path, .body = str_of(text), .may_retry = true};
 
 	/* Proxies require a Content-Length with these methods. */
 	if (!text && (strcmp(method, "PUT") == 0 || strcmp(method, "POST") == 0))

@@ -2,6 +2,7 @@
  * service's second address. The peer is kavka's own server. */
 #include "unit/support.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "http/server.h"
 #include "http/session.h"
@@ -16,6 +17,8 @@ static struct http_server *server;
 static struct arena arena;
 static const char *url;
 static struct err err;
+static _Atomic int request_count;
+static _Atomic int limited_count; /* the first requests get status 429 */
 
 static const char *header_or_dash(const struct http_call *call, const char *name)
 {
@@ -30,6 +33,8 @@ static void echo(struct http_call *call)
 	unsigned status = (unsigned)strtoul(call->path + 1, NULL, 10);
 	const char *text = "{\"error_code\":7,\"message\":\"no\"}";
 
+	if (request_count++ < limited_count)
+		status = 429;
 	if (status == 0)
 		text = arena_printf(&call->arena, "\"%s %s %s %s %s %.*s\"", call->method,
 				    call->path, header_or_dash(call, "Authorization"),
@@ -37,6 +42,7 @@ static void echo(struct http_call *call)
 				    STR(call->body));
 	http_call_respond(call, status ? status : 200, str_of(text));
 	http_call_add_header(call, "Location", "/moved");
+	http_call_add_header(call, "Retry-After", status == 429 ? "1" : NULL);
 }
 
 static void reject(struct http_call *call, unsigned status, const char *message)
@@ -145,6 +151,43 @@ static void an_unavailable_address_fails_over(void **state UNUSED)
 	assert_non_null(strstr(call(config, "/503", E_UNREACHABLE), "(HTTP 503): no; "));
 }
 
+static void retry_after_is_obeyed_within_the_timeout(void **state UNUSED)
+{
+	int64_t start_ms = clock_mono_ms();
+
+	limited_count = request_count + 2;
+	call((struct http_config){.urls = url}, "/a", 0);
+	assert_true(clock_mono_ms() - start_ms >= 2000);
+
+	request_count = limited_count = 0;
+	call((struct http_config){.urls = url, .timeout_ms = 1000}, "/429", E_UNREACHABLE);
+	call((struct http_config){.urls = url, .is_patient = true}, "/429", E_UNREACHABLE);
+	assert_int_equal(request_count, 2);
+}
+
+static int attempts_of(const char *method, const char *path)
+{
+	const struct http_config config = {.service = &service, .urls = url};
+	struct http_exchange x = {.method = method, .path = path, .may_retry = true};
+	struct http_session *session;
+	int before = request_count;
+
+	assert_int_equal(http_session_new(&session, &config, NULL), 0);
+	out_init(&x.response, HTTP_BODY_BYTES_MAX);
+	assert_int_equal(http_session_send(session, &x, NULL), 0);
+	out_fini(&x.response);
+	http_session_free(session);
+	return request_count - before;
+}
+
+static void a_request_is_repeated_only_if_that_is_safe(void **state UNUSED)
+{
+	assert_int_equal(attempts_of("GET", "/502"), 2);
+	assert_int_equal(attempts_of("GET", "/501"), 1);
+	assert_int_equal(attempts_of("POST", "/502"), 1);
+	assert_int_equal(attempts_of("POST", "/503"), 2);
+}
+
 /* A listener whose backlog is full drops connection attempts, like a host that is down. */
 static void a_connect_timeout_fails_over(void **state UNUSED)
 {
@@ -249,6 +292,8 @@ int main(void)
 		cmocka_unit_test(a_client_forgets_the_previous_request),
 		cmocka_unit_test(fetch_requires_status_200_and_a_body_that_fits),
 		cmocka_unit_test(an_unavailable_address_fails_over),
+		cmocka_unit_test(retry_after_is_obeyed_within_the_timeout),
+		cmocka_unit_test(a_request_is_repeated_only_if_that_is_safe),
 		cmocka_unit_test(a_connect_timeout_fails_over),
 		cmocka_unit_test(fetch_hides_the_password_of_a_url),
 		cmocka_unit_test(a_direct_session_goes_only_where_it_is_sent),
