@@ -176,8 +176,9 @@ static int conversion_retry(struct pipeline *pipeline, const struct conversion *
 	int64_t start_ms = clock_mono_ms();
 
 	for (unsigned attempt = 1; rc == E_TIMEOUT || rc == E_UNREACHABLE; attempt++) {
+		/* An outage says nothing of the record, so it must not end in skipping it. */
 		int64_t left_ms =
-			pipeline->retry_timeout_ms < 0
+			pipeline->retry_timeout_ms < 0 || pipeline->is_tolerant
 				? INT64_MAX
 				: pipeline->retry_timeout_ms - (clock_mono_ms() - start_ms);
 
