@@ -539,20 +539,31 @@ static void consumer_pump_fire(struct timer *t)
 }
 
 /* A topic that does not exist may come; one that is refused will not. */
-static void consumer_refused(struct consumer *k)
+static void consumer_check_topic(struct consumer *k, const struct client_topic *t)
 {
-	for (size_t i = 0; i < k->topic_count; i++) {
-		const struct client_topic *t = client_topic(k->client, k->topics[i]);
-		struct err err = {0};
+	if (!t || (t->error != KERR_INVALID_TOPIC_EXCEPTION &&
+		   t->error != KERR_TOPIC_AUTHORIZATION_FAILED))
+		return;
 
-		if (!t || (t->error != KERR_INVALID_TOPIC_EXCEPTION &&
-			   t->error != KERR_TOPIC_AUTHORIZATION_FAILED))
-			continue;
-		err_set(&err, E_KAFKA, "topic '%.*s': %s", STR(k->topics[i]),
-			kafka_error_text(t->error));
-		err.kafka_error = t->error;
-		consumer_error(k, E_KAFKA, &err);
-	}
+	struct err err = {0};
+
+	err_set(&err, E_KAFKA, "topic '%.*s': %s", STR(t->name), kafka_error_text(t->error));
+	err.kafka_error = t->error;
+	consumer_error(k, E_KAFKA, &err);
+}
+
+static void consumer_check_topics(struct consumer *k)
+{
+	struct kpart *part;
+
+	for (size_t i = 0; k->mode == CONSUME_TOPICS && i < k->topic_count; i++)
+		consumer_check_topic(k, client_topic(k->client, k->topics[i]));
+	if (k->mode != CONSUME_ASSIGNED)
+		return;
+	/* Once the leader is known, its Fetch responses report a refusal. */
+	LIST_FOREACH (&k->part_list, part, struct kpart, link)
+		if (!part->metadata->was_known)
+			consumer_check_topic(k, part->metadata);
 }
 
 static void consumer_metadata(struct client_watcher *w)
@@ -565,8 +576,7 @@ static void consumer_metadata(struct client_watcher *w)
 		client_timer_stop(k->client, &k->commit.timer);
 	}
 	position_check_topics(k);
-	if (k->mode == CONSUME_TOPICS)
-		consumer_refused(k);
+	consumer_check_topics(k);
 	if (k->mode == CONSUME_PATTERN)
 		consumer_match(k);
 	member_metadata(k);
@@ -609,7 +619,7 @@ static bool poll_is_over(void *ctx)
 	struct consumer *k = ctx;
 	struct fetched *f;
 
-	if (k->err.code || k->is_woken)
+	if (k->err.code || k->is_woken || k->client->meta.err.code == E_AUTH)
 		return true;
 	if (!poll_hands_out(k))
 		return false;
