@@ -97,7 +97,8 @@ static int topic_create(struct measuring *m, struct err *err)
 			   "replication factor = 1\n",
 			   m->args->topic);
 	rc = client_create_topics(m->in.client, &topic, 1, false, &m->run->arena, &response, err);
-	if (rc == 0 && response->topics_count == 1 && response->topics[0].error_code != KERR_NONE)
+	if (rc == 0 && response->topics_count == 1 && response->topics[0].error_code != KERR_NONE &&
+	    response->topics[0].error_code != KERR_TOPIC_ALREADY_EXISTS)
 		rc = kafka_error_set(err, response->topics[0].error_code,
 				     response->topics[0].error_message);
 	return rc;

@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/say.h"
 #include "base/text_file.h"
+#include "client/transient.h"
 #include "output/print.h"
 #include "cmd/registry/server/server.h"
 #include "tls/system_ca.h"
@@ -121,8 +122,7 @@ static int serve(struct run *run, const struct serve_args *args,
 	struct journal journal;
 	int rc = journal_open(&journal, client, args->topic, err);
 
-	while (args->wait && (rc == E_TIMEOUT || rc == E_UNREACHABLE ||
-			      (rc == E_KAFKA && kafka_error_is_retriable(err->kafka_error)))) {
+	while (args->wait && client_error_is_transient(rc, err)) {
 		say_line(SAY_WARN, "registry", "waiting for the cluster: %s", err_message(err));
 		journal_close(&journal);
 		rc = journal_open(&journal, client, args->topic, err);

@@ -7,6 +7,7 @@
 #define SAY_PLACE "client/call"
 #include "client/client_int.h"
 #include "client/guard/guard_int.h"
+#include "client/transient.h"
 
 #include "base/mem.h"
 #include "base/say.h"
@@ -318,14 +319,9 @@ static struct node *call_leader(struct call *call, struct err *err, int *rc)
 	const struct client_topic *t = client_topic(c, call->target.key);
 	const struct client_partition *p;
 
-	if (!t || !t->is_known) {
-		if (!t)
-			client_want_topic(c, call->target.key, false);
-		if (call_wants_metadata(call))
-			return NULL;
-		*rc = err_set(err, E_NOT_FOUND, "topic %.*s does not exist",
-			      STR(call->target.key));
-		return NULL;
+	if (!t) {
+		client_want_topic(c, call->target.key, false);
+		t = client_topic(c, call->target.key);
 	}
 	if (call->target.partition < 0 || call->target.partition >= t->partition_count) {
 		if (call_wants_metadata(call))
@@ -510,8 +506,8 @@ static bool call_is_once(const struct call *call)
 	case API_CREATE_PARTITIONS:
 	case API_DELETE_TOPICS:
 	case API_CREATE_DELEGATION_TOKEN:
-	case API_CREATE_ACLS:
-	case API_DELETE_ACLS: return true;
+	case API_DELETE_ACLS:
+		return !call->is_repeatable && effect_of(call->client, call) != EFFECT_NONE;
 	default: return false;
 	}
 }
@@ -657,6 +653,9 @@ static bool call_is_of_quorum(const struct call *call)
 /* Whether an error code says that this was the wrong place or the wrong moment. */
 static bool call_is_elsewhere(const struct call *call, int code)
 {
+	if (call->no_retry)
+		return code == KERR_NOT_LEADER_OR_FOLLOWER || code == KERR_OFFSET_NOT_AVAILABLE ||
+		       code == KERR_NOT_COORDINATOR || code == KERR_COORDINATOR_LOAD_IN_PROGRESS;
 	/* A new leader takes no changes before it knows what was agreed under the last one. */
 	if (call_is_of_quorum(call) && call->target.kind != TARGET_NODE)
 		return code == KERR_NOT_CONTROLLER || code == KERR_NOT_LEADER_OR_FOLLOWER ||
@@ -740,6 +739,8 @@ static void call_attempt_done(struct peer_request *rq, int rc, const struct err 
 		call->correlation_id = rq->correlation_id;
 	}
 	if (rc < 0 && !rq->is_final) {
+		if (rq->was_sent)
+			transient_note_attempt(call, err);
 		call_retry(call, rc, err, rq->was_sent);
 		return;
 	}
@@ -755,9 +756,17 @@ static void call_attempt_done(struct peer_request *rq, int rc, const struct err 
 	((struct node *)rq->peer->owner)->is_stalled = false;
 	if (call_throttle_ms(call) > 0)
 		peer_throttle(rq->peer, call_throttle_ms(call));
-	if (!call->no_retry)
+	/* Producers and consumers handle the errors of their partitions themselves. */
+	if (!call->no_retry || call->target.kind == TARGET_GROUP ||
+	    client_config_role(c->cfg) == CLIENT_ADMIN)
 		code = call_find_error(call, rq->api->response->body, call->response, 2);
-	if (!code) {
+	if (code) {
+		err_set(&call->err, E_KAFKA, "%s: %s", call_target_text(call, text),
+			kafka_error_text(code));
+		call->err.kafka_error = code;
+	}
+	transient_note_attempt(call, code ? &call->err : NULL);
+	if (!code || call->no_retry) {
 		call->err = (struct err){0};
 		call_finish(call, 0, NULL);
 		return;
@@ -770,9 +779,6 @@ static void call_attempt_done(struct peer_request *rq, int rc, const struct err 
 		client_forget_coordinator(c, call->target.kind, call->target.key);
 	if (call->target.kind == TARGET_LEADER)
 		client_refresh(c);
-	err_set(&call->err, E_KAFKA, "%s: %s", call_target_text(call, text),
-		kafka_error_text(code));
-	call->err.kafka_error = code;
 	call_fini(call);
 	arena_init(&call->arena);
 	/* It was answered, so nothing was done: also what must not be sent twice may be. Only a
@@ -829,27 +835,35 @@ int client_call_all(struct client *c, struct call *calls, size_t count, struct e
 	return err_set(err, rc, "%s", err_text(rc));
 }
 
+int client_call_one(struct client *c, struct call *call, struct arena *arena, void **response,
+		    struct err *err)
+{
+	int rc = client_call_all(c, call, 1, err);
+
+	if (rc == 0)
+		rc = call->rc;
+	if (rc == 0) {
+		/* Decoded once more over bytes that live as long as the arena. */
+		struct slice copy = {NULL, arena_memdup(arena, call->frame.data, call->frame.len),
+				     call->frame.len};
+		int32_t correlation_id;
+
+		rc = response_decode(api_by_key(call->api_key), &call->version, copy, arena,
+				     &correlation_id, response, &call->err);
+	}
+	if (rc < 0 && err && call->err.text[0])
+		*err = call->err;
+	call_fini(call);
+	return rc;
+}
+
 int client_call(struct client *c, struct target target, int16_t api_key, const void *request,
 		struct arena *arena, void **response, int16_t *version, struct err *err)
 {
 	struct call call = {.target = target, .api_key = api_key, .request = request};
-	int rc = client_call_all(c, &call, 1, err);
+	int rc = client_call_one(c, &call, arena, response, err);
 
-	if (rc == 0)
-		rc = call.rc;
-	if (rc == 0) {
-		/* Decoded once more over bytes that live as long as the arena. */
-		struct slice copy = {NULL, arena_memdup(arena, call.frame.data, call.frame.len),
-				     call.frame.len};
-		int32_t correlation_id;
-
-		rc = response_decode(api_by_key(api_key), &call.version, copy, arena,
-				     &correlation_id, response, &call.err);
-		if (version)
-			*version = call.version;
-	}
-	if (rc < 0 && err)
-		*err = call.err.text[0] ? call.err : *err;
-	call_fini(&call);
+	if (rc == 0 && version)
+		*version = call.version;
 	return rc;
 }

@@ -130,6 +130,7 @@ struct call {
 	bool may_overrun;		/* progress also extends a nonzero timeout_ms */
 	bool is_fetch, is_group;	/* on the connection for long polls, or a group's calls */
 	bool no_retry;			/* one attempt; the first failure ends it */
+	bool is_repeatable;		/* a creation or deletion that may find its work done */
 	bool no_response;		/* Produce with acks=0: done when sent */
 	bool is_exact;			/* in version_max, whatever the broker says it supports */
 	/* Called before each attempt with the version, when the request depends on it. May change
@@ -177,6 +178,9 @@ void call_fini(struct call *call);
 MUST_USE int client_call(struct client *c, struct target target, int16_t api_key,
 			 const void *request, struct arena *arena, void **response,
 			 int16_t *version, struct err *err);
+/* The same for a call that is filled in as above. It needs no call_fini(). */
+MUST_USE int client_call_one(struct client *c, struct call *call, struct arena *arena,
+			     void **response, struct err *err);
 /* Sends `count` calls (filled in as above, without `done`) at once and waits for all of them; each
  * has its own rc and err. Returns 0, or E_INTERRUPTED. The caller does call_fini(). */
 MUST_USE int client_call_all(struct client *c, struct call *calls, size_t count, struct err *err);

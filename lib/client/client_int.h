@@ -42,6 +42,15 @@ struct node {
 	struct stall_probe *probe;
 };
 
+/* Consecutive transient failures of one API: see transient.c. */
+struct failure_streak {
+	int64_t start_ms;
+	unsigned count;
+	bool is_reported;
+};
+
+#define CLIENT_API_KEYS_MAX 128
+
 struct coordinator {
 	struct map_node map_node;	/* key: one byte of kind, then the name */
 	char *key;
@@ -124,6 +133,8 @@ struct client {
 	int64_t request_timeout_min_ms; /* raises request.timeout.ms: see producer_flow.c */
 	bool waits_for_bootstrap;
 	struct timer unreachable_timer, late_timer;
+	struct failure_streak streaks[CLIENT_API_KEYS_MAX];
+	unsigned unretried_count;
 	bool is_slow_told;
 	bool had_quarter, had_advertised_quarter; /* the last bit of time for a connection */
 	bool is_routed;			/* a broker was reached where it says that it is */

@@ -1,6 +1,7 @@
 #include "transfer/retry.h"
 
 #include "base/clock.h"
+#include "client/transient.h"
 
 /* A round may abort a transaction, and pauses the other partitions for a new plan. */
 #define ROUND_BACKOFF_MS INT64_C(250)
@@ -11,15 +12,11 @@
 
 bool retry_is_transient(const struct err *err)
 {
-	switch (err->code) {
-	case E_UNREACHABLE:
-	case E_NOT_FOUND:
-	case E_TIMEOUT:
-	case E_AGAIN:
-	case E_CLOSED: return true;
-	case E_KAFKA: break;
-	default: return false;
-	}
+	if (client_error_is_transient(err->code, err))
+		return true;
+	/* A new session also recovers from these: it plans again, with a new producer. */
+	if (err->code != E_KAFKA)
+		return err->code == E_NOT_FOUND || err->code == E_CLOSED;
 	switch (err->kafka_error) {
 	case KERR_FENCED_MEMBER_EPOCH:
 	case KERR_ILLEGAL_GENERATION:
@@ -35,7 +32,7 @@ bool retry_is_transient(const struct err *err)
 	case KERR_TRANSACTION_ABORTABLE:
 	case KERR_UNKNOWN_PRODUCER_ID:
 	case KERR_UNKNOWN_SERVER_ERROR: return true;
-	default: return kafka_error_is_retriable(err->kafka_error);
+	default: return false;
 	}
 }
 

@@ -308,9 +308,3 @@ void worker_client_free(struct client *client)
 	client_free(client);
 	client_config_free(config);
 }
-
-bool worker_error_is_transient(int rc, const struct err *err)
-{
-	return rc == E_TIMEOUT || rc == E_UNREACHABLE || rc == E_AGAIN ||
-	       (rc == E_KAFKA && kafka_error_is_retriable(err->kafka_error));
-}

@@ -86,7 +86,4 @@ MUST_USE int worker_client_new(struct client **out, enum client_role role,
 			       struct err *err);
 void worker_client_free(struct client *client);
 
-/* Whether an error is retriable. */
-bool worker_error_is_transient(int rc, const struct err *err);
-
 #endif

@@ -1,6 +1,7 @@
 /* The thread of a connector: follows its target state, and plans its tasks while it runs.
  * Source: WorkerConnector.java, Worker.connectorTaskConfigs(). */
 #include "base/mem.h"
+#include "client/transient.h"
 #include "cmd/connect/worker/obsolete_keys.h"
 #include "cmd/connect/worker/task.h"
 
@@ -129,7 +130,7 @@ static int planner_plan(struct planner *planner, int64_t *next_ms, struct err *e
 			props_fini(&plan.tasks.configs[i]);
 		free(plan.tasks.configs);
 	}
-	if (!worker_error_is_transient(rc, err)) {
+	if (!client_error_is_transient(rc, err)) {
 		planner->failure_count = 0;
 		return rc;
 	}

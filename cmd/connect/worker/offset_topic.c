@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "base/say.h"
+#include "client/transient.h"
 
 #define SEND_RETRY_MS 20
 #define READ_RETRY_MS 1000
@@ -158,7 +159,7 @@ static bool topic_send_write(struct offset_topic *topic, struct offset_request *
 
 		if (rc == 0)
 			rc = producer_send(topic->producer, &record, &why);
-		if (worker_error_is_transient(rc, &why))
+		if (client_error_is_transient(rc, &why))
 			return false;
 		if (rc < 0)
 			write->err = why;
@@ -330,7 +331,7 @@ static int topic_read_to_end(struct offset_topic *topic, struct err *err)
 {
 	int rc = topic_catch_up(topic, err);
 
-	while (worker_error_is_transient(rc, err) && !topic->is_ending) {
+	while (client_error_is_transient(rc, err) && !topic->is_ending) {
 		say_warn("Reading topic '%s': %s; retrying", topic->name.data, err_message(err));
 		*err = (struct err){0};
 		rc = client_sleep(topic->reader, READ_RETRY_MS);
@@ -388,7 +389,7 @@ static void topic_follow(struct offset_topic *topic)
 	int rc = topic_log_read(topic->log, &err);
 
 	/* The next read opens the log again, and reports the error if it persists. */
-	if (rc < 0 && !worker_error_is_transient(rc, &err))
+	if (rc < 0 && !client_error_is_transient(rc, &err))
 		topic_close_log(topic);
 	else if (rc < 0 && !topic->is_ending)
 		(void)client_sleep(topic->reader, READ_RETRY_MS);

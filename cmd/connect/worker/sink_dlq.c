@@ -1,5 +1,7 @@
 #include "cmd/connect/worker/sink_dlq.h"
 
+#include "client/transient.h"
+
 #include <inttypes.h>
 
 #define HEADER_PREFIX "__connect.errors."
@@ -61,7 +63,7 @@ static void queue_describe(const struct sink_dlq *queue, const struct consumer_b
 	const struct worker_task *task = queue->task;
 	const char *message =
 		connector_config_redact(&task->config, err_message(&failure->err), arena);
-	const char *exception = worker_error_is_transient(failure->err.code, &failure->err)
+	const char *exception = client_error_is_transient(failure->err.code, &failure->err)
 					? "org.apache.kafka.connect.errors.RetriableException"
 					: "org.apache.kafka.connect.errors.DataException";
 	const char *const headers[CONTEXT_HEADER_COUNT][2] = {

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client/transient.h"
 #include "cmd/connect/worker/topic_creation.h"
 #include "transfer/relay.h"
 
@@ -468,7 +469,7 @@ static int source_commit_ready(struct source_task *source, struct err *err)
 	}
 	if (source->failure.code)
 		return source_check(source, err);
-	if (!is_exactly_once && worker_error_is_transient(rc, &why)) {
+	if (!is_exactly_once && client_error_is_transient(rc, &why)) {
 		task_warn(source->task, "offsets are not stored yet: %s", err_message(&why));
 		return 0;
 	}

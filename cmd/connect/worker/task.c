@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/say.h"
+#include "client/transient.h"
 #include "cmd/connect/worker/connector_keys.h"
 #include "cmd/connect/worker/trust.h"
 
@@ -341,7 +342,7 @@ int task_backoff(struct worker_task *task, unsigned attempt, int64_t max_ms)
 
 bool task_retries(struct worker_task *task, unsigned *attempt, int *rc, struct err *err)
 {
-	if (!worker_error_is_transient(*rc, err))
+	if (!client_error_is_transient(*rc, err))
 		return false;
 	task_warn(task, "%s; retrying", err_message(err));
 	*err = (struct err){0};

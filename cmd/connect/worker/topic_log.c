@@ -5,6 +5,7 @@
 #include "base/say.h"
 #include "client/admin/admin.h"
 #include "client/consumer/replay.h"
+#include "client/transient.h"
 #include "cmd/connect/worker/config.h"
 
 #define RETRY_BACKOFF_MS 100
@@ -212,7 +213,7 @@ int topic_log_read_to_end(struct topic_log *log, int64_t timeout_ms, struct err 
 	deadline_start(&deadline, log->options.reader, timeout_ms);
 	do {
 		rc = replay_catch_up(&log->replay, -1, &why);
-		if (!worker_error_is_transient(rc, &why))
+		if (!client_error_is_transient(rc, &why))
 			break;
 		say_warn("Reading topic '%s': %s; retrying", log->topic.data, err_message(&why));
 		rc = client_sleep(deadline.client, RETRY_BACKOFF_MS);

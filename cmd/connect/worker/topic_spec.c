@@ -89,11 +89,6 @@ static int spec_create(struct client *client, const struct topic_spec *spec, str
 
 	int rc = client_create_topics(client, &topic, 1, false, arena, &response, err);
 
-	/* The client does not retry the request, but here it does not matter which attempt
-	 * succeeded. */
-	if (rc == E_CLOSED)
-		return admin_error(err, KERR_NETWORK_EXCEPTION, STR_NULL, "creating topic '%s'",
-				   spec->name);
 	if (rc < 0)
 		return rc;
 	if (response->topics_count != 1)

@@ -83,8 +83,8 @@ struct group_listing group_listing_of(struct call *const *calls, size_t count, s
 	return listing;
 }
 
-int admin_groups_list(struct client *c, bool fails_fast, struct arena *arena,
-		      struct group_listing *out, struct err *err)
+static int listing_read(struct client *c, bool fails_fast, struct arena *arena,
+			struct group_listing *out, struct err *err)
 {
 	const struct client_broker *brokers;
 	int rc = client_brokers(c, &brokers) > 0 ? 0 : client_refresh_wait(c, err);
@@ -102,6 +102,25 @@ int admin_groups_list(struct client *c, bool fails_fast, struct arena *arena,
 		identity_check_calls(c, calls, count);
 	*out = group_listing_of(calls, rc == 0 ? count : 0, arena);
 	admin_batch_fini(&batch);
+	return rc;
+}
+
+static bool listing_lost_broker(const struct group_listing *listing)
+{
+	for (size_t i = 0; i < listing->failure_count; i++)
+		if (listing->failures[i].code == E_NOT_FOUND)
+			return true;
+	return false;
+}
+
+int admin_groups_list(struct client *c, bool fails_fast, struct arena *arena,
+		      struct group_listing *out, struct err *err)
+{
+	int rc = listing_read(c, fails_fast, arena, out, err);
+
+	/* A broker was fenced meanwhile. Its groups have moved to brokers that had responded. */
+	if (rc == 0 && !fails_fast && listing_lost_broker(out))
+		rc = listing_read(c, fails_fast, arena, out, err);
 	return rc;
 }
 

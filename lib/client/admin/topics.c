@@ -14,9 +14,12 @@ int client_create_topics(struct client *c,
 			(int32_t)client_config_int(client_config_of(c), CC_REQUEST_TIMEOUT_MS),
 		.validate_only = validates_only,
 	};
+	struct call call = {.target = TO_CONTROLLER,
+			    .api_key = API_CREATE_TOPICS,
+			    .request = &request,
+			    .is_repeatable = true};
 
-	return client_call(c, TO_CONTROLLER, API_CREATE_TOPICS, &request, arena, (void **)out, NULL,
-			   err);
+	return client_call_one(c, &call, arena, (void **)out, err);
 }
 
 struct create_topics_request *client_create_topics_request(struct arena *arena, size_t count,

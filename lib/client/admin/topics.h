@@ -5,7 +5,8 @@
 #include "client/client.h"
 
 /* Sends one CreateTopics request and waits. The response is in `arena` and has the outcome of each
- * topic, in no particular order. */
+ * topic, in no particular order. After a lost response the request is repeated, so
+ * TOPIC_ALREADY_EXISTS may be its own work. */
 MUST_USE int client_create_topics(struct client *c,
 				  const struct create_topics_request_creatable_topic *topics,
 				  size_t count, bool validates_only, struct arena *arena,
