@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/units.h"
+#include "client/transient.h"
 #include "monitor/conditions.h"
 #include "monitor/lag.h"
 #include "output/json_out.h"
@@ -287,12 +288,14 @@ static int wait_loop(struct waiting *w, struct err *err)
 		if (w->check_count++ == 0 || is_met || !is_cut_off)
 			for (size_t i = 0; i < w->conditions.count; i++)
 				w->outcomes[i] = w->conditions.items[i].unmet;
-		if (is_met || w->args->once || now_ms >= deadline_ms)
+		if (is_met || now_ms >= deadline_ms)
+			return 0;
+		if (w->args->once && (w->check_count > 1 || client_unretried_count(w->client) == 0))
 			return 0;
 		wait_show_progress(w);
 		pause_ms = MIN(MAX((now_ms - w->begun_ms) / PAUSE_DIVISOR, (int64_t)PAUSE_MS_MIN),
 			       (int64_t)PAUSE_MS_MAX);
-		if (w->interval_ms > 0)
+		if (w->interval_ms > 0 && !w->args->once)
 			pause_ms = w->interval_ms;
 		/* Leave time for a last check, so that a change during the last pause counts. */
 		if (deadline_ms - now_ms > CHECK_MS_MIN / 2)

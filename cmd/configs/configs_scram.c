@@ -261,10 +261,15 @@ static int scram_send(struct configs *c, struct alter_user_scram_credentials_req
 		      struct err *err)
 {
 	struct alter_user_scram_credentials_response *response;
-	int rc = client_call(c->client, TO_CONTROLLER, API_ALTER_USER_SCRAM_CREDENTIALS, request,
-			     c->arena, (void **)&response, NULL, err);
+	struct call call = {.target = TO_CONTROLLER,
+			    .api_key = API_ALTER_USER_SCRAM_CREDENTIALS,
+			    .request = request};
+	int rc = client_call_one(c->client, &call, c->arena, (void **)&response, err);
 
 	for (int32_t i = 0; rc == 0 && i < response->results_count; i++) {
+		/* Deleted by an attempt whose response was lost. */
+		if (call.was_sent && response->results[i].error_code == KERR_RESOURCE_NOT_FOUND)
+			continue;
 		if (response->results[i].error_code != KERR_NONE)
 			rc = kafka_error_set(err, response->results[i].error_code,
 					     response->results[i].error_message);

@@ -45,6 +45,8 @@ static int deletion_take(void *ctx, size_t index, const struct call *call, struc
 		*why = call->err;
 	else if (response->results_count != 1)
 		err_set(why, E_MALFORMED, "the DeleteGroups response lacks the group");
+	else if (call->was_sent && response->results[0].error_code == KERR_GROUP_ID_NOT_FOUND)
+		*why = (struct err){0}; /* deleted by an attempt whose response was lost */
 	else if (response->results[0].error_code != KERR_NONE)
 		kafka_error_set(why, response->results[0].error_code,
 				response->results[0].error_message);

@@ -3,6 +3,7 @@
 #include "cmd/top/top_int.h"
 
 #include "base/clock.h"
+#include "client/transient.h"
 #include "monitor/report.h"
 #include "monitor/sampler.h"
 #include "output/print.h"
@@ -29,14 +30,26 @@ static bool stream_is_over(void *ctx)
 	return ((struct stream *)ctx)->is_over;
 }
 
+static int stream_read(struct top *t, struct stream *st)
+{
+	st->is_over = false;
+	sampler_start(&st->sampler, model_next(&st->model));
+	return client_wait(t->client, stream_is_over, st, -1);
+}
+
 /* One sample into the model. E_INTERRUPTED; other failures are the model's, but the first. */
 static int stream_sample(struct top *t, struct stream *st, struct err *err)
 {
 	int rc;
 
-	st->is_over = false;
-	sampler_start(&st->sampler, model_next(&st->model));
-	rc = client_wait(t->client, stream_is_over, st, -1);
+	rc = stream_read(t, st);
+	/* Without --once, the next sample makes up for a transient failure. */
+	if (rc == 0 && t->args->once && client_unretried_count(t->client) > 0) {
+		st->sampler.slow_at_us = 0; /* the sizes too */
+		rc = client_sleep(t->client, client_backoff_ms(t->client, 1));
+		if (rc == 0)
+			rc = stream_read(t, st);
+	}
 	if (rc < 0)
 		return rc;
 	if (st->rc == 0) {

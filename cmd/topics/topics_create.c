@@ -256,7 +256,10 @@ int topics_create(void *ctx, struct err *err)
 	struct topic_names created = {0};
 	bool has_numbers = args->replica_assignment || (opt_given(t->run, "partitions") &&
 							opt_given(t->run, "replication-factor"));
-	int16_t version;
+	struct call call = {.target = TO_CONTROLLER,
+			    .api_key = API_CREATE_TOPICS,
+			    .request = request,
+			    .is_repeatable = args->if_not_exists};
 	int rc = 0;
 
 	create_warn(t);
@@ -270,12 +273,11 @@ int topics_create(void *ctx, struct err *err)
 	for (unsigned i = 0; rc == 0 && i < args->topics.count; i++)
 		rc = create_fill(t, args->topics.items[i], &request->topics[i], err);
 	if (rc == 0)
-		rc = client_call(t->client, TO_CONTROLLER, API_CREATE_TOPICS, request, t->arena,
-				 (void **)&response, &version, err);
+		rc = client_call_one(t->client, &call, t->arena, (void **)&response, err);
 	if (rc < 0)
 		return rc;
 	/* It has refused them all. */
-	if (version < 4 && !has_numbers)
+	if (call.version < 4 && !has_numbers)
 		return err_set(err, E_UNSUPPORTED,
 			       "--partitions and --replication-factor are required: brokers before "
 			       "Kafka 2.4 have no defaults for them");

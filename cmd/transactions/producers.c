@@ -347,6 +347,27 @@ static void search_take(struct search *s, struct str topic, const partition_stat
 	}
 }
 
+/* Replaces *p by the state on the partition's new leader, unless a broker was named. */
+static int search_follow_leader(struct search *s, struct str topic, const partition_state **p,
+				struct err *err)
+{
+	int32_t index = (*p)->partition_index;
+	struct describe_producers_request_topic_request wanted = {
+		.name = topic, .partition_indexes = &index, .partition_indexes_count = 1};
+	const struct describe_producers_request request = {.topics = &wanted, .topics_count = 1};
+	struct describe_producers_response *r;
+
+	if (s->t->args->broker >= 0)
+		return 0;
+
+	int rc = client_call(s->t->client, TO_LEADER(topic, index), API_DESCRIBE_PRODUCERS,
+			     &request, s->t->arena, (void **)&r, NULL, err);
+
+	if (rc == 0 && r->topics_count == 1 && r->topics->partitions_count == 1)
+		*p = r->topics->partitions;
+	return rc;
+}
+
 static int search_open(struct search *s, struct err *err)
 {
 	struct transactions *t = s->t;
@@ -377,7 +398,9 @@ static int search_open(struct search *s, struct err *err)
 			for (int32_t j = 0; rc == 0 && j < r->topics[i].partitions_count; j++) {
 				const partition_state *p = &r->topics[i].partitions[j];
 
-				if (p->error_code)
+				if (p->error_code == KERR_NOT_LEADER_OR_FOLLOWER)
+					rc = search_follow_leader(s, r->topics[i].name, &p, err);
+				if (rc == 0 && p->error_code)
 					rc = kafka_error_at(err, p->error_code, r->topics[i].name,
 							    p->partition_index);
 				search_take(s, r->topics[i].name, p);
