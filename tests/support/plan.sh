@@ -126,6 +126,7 @@ clients_lane()
 	isolated "answers against a model" 600 tests/model/run --seeds "$(pick 60 1000)"
 	isolated "changes against a model" 600 tests/model/run --changes --seeds "$(pick 42 1000)"
 	isolated "views and predictions" 600 tests/model/safety --seeds "$(pick 3 30)"
+	isolated "sweep of failures" 900 tests/sweep/run "${short[@]}"
 	isolated "jobs against a model" 400 tests/chaos/jobs --short
 	isolated "migrate under chaos" 400 tests/chaos/migrate --short
 	isolated "Connect under chaos" 400 tests/chaos/connect --short
@@ -212,6 +213,8 @@ apache_lane()
 		tests/model/run --broker apache --seeds 100
 	! is_full || isolated "views and predictions, Apache broker" 600 \
 		tests/model/safety --broker apache --seeds 4
+	! is_full || isolated "sweep of denials, Apache broker" 300 \
+		tests/sweep/run --broker apache --only 'deny.*|wrong.*'
 	is_full || mixed_clusters
 	isolated "data directory, kavka and Apache" 900 \
 		tests/interop/data-directory/run "${directories[@]}"

@@ -16,7 +16,8 @@ class Case:
     warns: str = ""  # a part of its standard error
     is_listing: bool = False  # it omits in silence what the user may not describe
     is_job: bool = False  # it outlasts a failover
-    unrepeatable: str = ""  # the request whose lost response it may report as a failure
+    is_sampled: bool = False  # it shows a failure, and its next sample is the retry
+    unrepeatable: str = ""  # the requests whose lost response may change its report
     varies: str = ""  # matches the members that differ between undisturbed runs
 
 
@@ -77,12 +78,12 @@ CASES = [
     Case("topics create --json a-@ b-@ --wait", [], CONFIGS, unrepeatable="CreateTopics"),
     Case("topics create b-@ --if-not-exists --wait", [], CONFIGS, varies="^out"),
     Case("topics alter --json -p 4 b-@ --dry-run"),
-    *selections("topics alter --json -p 4 --wait", setup=TOPICS, effect=CONFIGS,
+    *selections("topics alter --json -p 4 --wait", setup=TOPICS, effect=CONFIGS, is_listing=True,
                 unrepeatable="CreatePartitions"),
     Case("topics delete --json a-@ b-@ --dry-run"),
     *selections("topics delete --json --wait", setup=TOPICS, effect=CONFIGS, is_listing=True,
                 unrepeatable="DeleteTopics"),
-    Case("topics delete a-@ b-@ --if-exists --wait", TOPICS, CONFIGS, varies="^out"),
+    Case("topics delete a-@ b-@ --if-exists --wait", TOPICS, CONFIGS, unrepeatable="DeleteTopics"),
     Case("topics purge --json b-@ --dry-run"),
     Case("topics purge --json a-@ b-@", GROUP, COUNTS),
     Case("delete-records --json -t b-@ --before 1", RECORDS, COUNTS),
@@ -166,14 +167,14 @@ CASES = [
     Case("doctor --json"),
     Case("doctor --json -t b-@ -g g-@"),
     Case("top --json --once"),
-    Case("web /api/live"),
+    Case("web /api/live", is_sampled=True),
     Case("""web /api/run '{"command":"groups list"}'""", is_listing=True),
 
     *selections("export --json", COMMAS),
     Case("apply --json spec.yaml --dry-run", status=8),
-    Case("apply --json spec.yaml", TOPICS, CONFIGS),
+    Case("apply --json spec.yaml", TOPICS, CONFIGS, unrepeatable="CreateTopics CreatePartitions"),
     *selections("backup --json saved", COMMAS, effect="backup --json saved --verify", is_job=True),
-    Case("restore --json $BACKUP --as %t-@", [], COUNTS, is_job=True),
+    Case("restore --json $BACKUP --as %t-@", [], COUNTS, is_job=True, unrepeatable="CreateTopics"),
     Case("copy b-@ b-new-@", RECORDS, COUNTS, is_job=True),
     Case(f"copy {PATTERN} %t-new-@", RECORDS, COUNTS, is_listing=True),
     Case("copy avro-@ b-new-@ --jq '.n > 2' --value-format avro --registry $REGISTRY", AVRO,
@@ -189,7 +190,8 @@ CASES = [
     Case("registry check --json avro-@-value schema.avsc"),
     Case("registry compatibility --json avro-@-value"),
     Case(SUBJECT[0], [], "registry versions --json avro-@-value"),
-    Case("registry delete --json avro-@-value", SUBJECT, "registry versions --json avro-@-value"),
+    Case("registry delete --json avro-@-value", SUBJECT, "registry versions --json avro-@-value",
+         unrepeatable="DELETE"),
     Case("connectors list --json"),
     Case("connectors plugins --json"),
     Case(CONNECTOR_STATE),

@@ -13,18 +13,22 @@ KILLED = "killed-broker"
 STATUS_MAX = 8
 
 # Members and texts that differ between any two runs.
-VARYING = (r"\.(time|timestamp|milliseconds|seconds|topicId|usableBytes|freeBytes|\w+Ms)$"
+VARYING = (r"\.(time|timestamp|milliseconds|seconds|requests|topicId|usableBytes|freeBytes|\w+Ms)$"
            r"|\.events\b|quorum.*(Offset|Watermark|lag)")
-MASKS = [(r"x\d{5}", "@"), (r"127\.0\.0\.1:\d+", "ADDRESS"), (r"\(\+-\d+", "(MARGIN"),
+MASKS = [(r"x\d{5}", "@"), (r" via 127[\d.]+:\d+", ""), (r"127\.0\.0\.1:\d+", "ADDRESS"),
+         (r"\(\+-\d+", "(MARGIN"),
          (r"\d{4}-\d\d-\d\d[T ][\d:.,]+", "TIME"), (r"-?\b[\d.]+ ?(ms|s|seconds?)\b", "DURATION")]
-# Those that a failover changes.
+# Notes on the objects of concurrent runs, and on which attempt created a topic.
+MASKS += [(r"(?m)^kavka.*(more items? than the input|share groups, whose|: made topic).*\n", "")]
+# Members that a failover changes.
 PLACEMENT = r"(?i)leader|isr|elr|replica|broker|coordinator|controller|observer|size|bytes"
 
 # How a run says what it is missing.
-DENIED = r"(?i)authoriz|denied|\bACLs?\b|permission|hid(den|e)|visible|may not|not allowed"
+DENIED = r"(?i)authoriz|denied|\bACLs?\b|permission|hid(den|e)|visible|may not|without Read"
 REFUSED = r"(?i)authentication"
 FAILED = (r"(?i)error|fail|timed? ?out|cannot|could not|unknown|unavailable|unreachable|incomplete"
-          r"|retrying|no response|not (known|checked|available|respond)|closed|missing|trouble")
+          r"|retrying|no response|not (known|checked|available|respond)|closed|missing|waiting"
+          r"|silent")
 
 
 def mask(text):
@@ -78,6 +82,15 @@ def show(members):
     return ", ".join(f"{path}={value}"[:200] for path, value in list(members)[:4]) or "nothing"
 
 
+def may_change(case, fault, outcome):
+    if case.is_sampled:
+        return True
+    if fault.failure != LOST or not case.unrepeatable:
+        return False
+    # The connection may have carried the unrepeatable request behind the one that failed.
+    return fault.request in case.unrepeatable.split() or "the outcome is unknown" in outcome.err
+
+
 def judge(case, baseline, disturbance, outcome):
     """Returns what is wrong with the outcome, or None."""
     if outcome == baseline:
@@ -101,9 +114,8 @@ def judge(case, baseline, disturbance, outcome):
         return None
     if disturbance is None:
         return f"is not repeatable: {difference}"
-    if is_fault and disturbance.number:
-        if disturbance.failure != LOST or disturbance.request != case.unrepeatable:
-            return f"is changed by one transient failure: {difference}"
+    if is_fault and disturbance.number and not may_change(case, disturbance, outcome):
+        return f"is changed by one transient failure: {difference}"
     if disturbance == KILLED and case.is_job:
         return f"does not outlast the failover: {difference}"
 
@@ -116,8 +128,8 @@ def judge(case, baseline, disturbance, outcome):
         is_reported = re.search(REFUSED, news)
     else:
         is_reported = re.search(FAILED, news) or (news and outcome.status and not has_same_status)
-    # A null says that a member, and all below it, is not known.
+    # A null says that a member, and all below it, is not known. A lower bound may come with it.
     nulls = tuple(path for path, value in gained if value is None)
-    if has_same_status and len(nulls) == len(gained):
+    if has_same_status and all(path in nulls or path.endswith(".minimumLag") for path, _ in gained):
         is_reported = is_reported or all(path.startswith(nulls) for path, _ in lost)
     return None if is_reported else f"does not say what is missing: {difference}"

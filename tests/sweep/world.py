@@ -212,5 +212,5 @@ def fetch(port, path, body=None):
         if body:
             return "".join(lines)
         # The first samples may lack what a retry is still fetching.
-        states = (next(lines) for line in lines if re.match("event: (cluster|trouble)", line))
+        states = (next(lines) for line in lines if line.startswith("event: cluster"))
         return next(itertools.islice(states, 2, None)).removeprefix("data: ")
