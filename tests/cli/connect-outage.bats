@@ -36,7 +36,7 @@ teardown()
 			"errors.tolerance=$tolerance" errors.retry.delay.max.ms=100
 	done
 	await_state none RUNNING FAILED
-	await_log w "is the registry running?); retrying"
+	wait_for "$CONNECT_WAIT_S" grep -qF "running?); retrying" "$(worker_dir w)/log"
 	REGISTRY_LISTEN=$address "$support_dir/schema-registry" start "$PWD/registry" "$BROKER"
 	[ "$(timeout 120 "$KAVKA_BIN" consumer -b "$BROKER" "$T" --from-beginning --max-messages 1 \
 		--value-format avro --registry "$address")" = '"line"' ]

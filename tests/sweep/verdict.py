@@ -13,15 +13,15 @@ KILLED = "killed-broker"
 STATUS_MAX = 8
 
 # Members and texts that differ between any two runs.
-VARYING = (r"\.(time|timestamp|milliseconds|seconds|requests|topicId|usableBytes|freeBytes|\w+Ms)$"
-           r"|\.events\b|quorum.*(Offset|Watermark|lag)")
+VARYING = (r"\.(time|timestamp|milliseconds|seconds|requests|coordinator|topicId|usableBytes|\w+Ms)$"
+           r"|\.(events|freeBytes)\b|quorum.*(Offset|Watermark|lag)")
 MASKS = [(r"x\d{5}", "@"), (r" via 127[\d.]+:\d+", ""), (r"127\.0\.0\.1:\d+", "ADDRESS"),
-         (r"\(\+-\d+", "(MARGIN"),
+         (r"(?m)^.*(% used|its clock and).*", r"MEASURED \1"),
          (r"\d{4}-\d\d-\d\d[T ][\d:.,]+", "TIME"), (r"-?\b[\d.]+ ?(ms|s|seconds?)\b", "DURATION")]
 # Notes on the objects of concurrent runs, and on which attempt created a topic.
 MASKS += [(r"(?m)^kavka.*(more items? than the input|share groups, whose|: made topic).*\n", "")]
 # Members that a failover changes.
-PLACEMENT = r"(?i)leader|isr|elr|replica|broker|coordinator|controller|observer|size|bytes"
+PLACEMENT = r"(?i)leader|isr|elr|replica|broker|controller|observer|size|bytes"
 
 # How a run says what it is missing.
 DENIED = r"(?i)authoriz|denied|\bACLs?\b|permission|hid(den|e)|visible|may not|without Read"
