@@ -13,13 +13,17 @@ KILLED = "killed-broker"
 STATUS_MAX = 8
 
 # Members and texts that differ between any two runs.
-VARYING = (r"\.(time|timestamp|milliseconds|seconds|requests|coordinator|topicId|usableBytes|\w+Ms)$"
-           r"|\.(events|freeBytes)\b|quorum.*(Offset|Watermark|lag)")
-MASKS = [(r"x\d{5}", "@"), (r" via 127[\d.]+:\d+", ""), (r"127\.0\.0\.1:\d+", "ADDRESS"),
-         (r"(?m)^.*(% used|its clock and).*", r"MEASURED \1"),
-         (r"\d{4}-\d\d-\d\d[T ][\d:.,]+", "TIME"), (r"-?\b[\d.]+ ?(ms|s|seconds?)\b", "DURATION")]
-# Notes on the objects of concurrent runs, and on which attempt created a topic.
-MASKS += [(r"(?m)^kavka.*(more items? than the input|share groups, whose|: made topic).*\n", "")]
+VARYING = (r"\.(time|timestamp|milliseconds|seconds|\w+Ms|requests|coordinator|topicId)$"
+           r"|\.(events|freeBytes|usableBytes)\b|quorum.*(Offset|Watermark|lag)")
+MASKS = [
+    (r"x\d{5}", "@"),
+    (r"127\.0\.0\.1:\d+( via [\d.]+:\d+)?", "ADDRESS"),
+    (r"\d{4}-\d\d-\d\d[T ][\d:.,]+", "TIME"),
+    (r"-?\b([\d.]+ ?(ms|[smh]|seconds?))+\b", "DURATION"),
+    (r"(?m)^.*(% used|its clock and).*", r"MEASURED \1"),
+    # Notes on the objects of concurrent runs, and on which attempt created a topic.
+    (r"(?m)^kavka.*(more items? than the input|share groups, whose|: made topic).*\n", ""),
+]
 # Members that a failover changes.
 PLACEMENT = r"(?i)leader|isr|elr|replica|broker|controller|observer|size|bytes"
 
@@ -27,8 +31,8 @@ PLACEMENT = r"(?i)leader|isr|elr|replica|broker|controller|observer|size|bytes"
 DENIED = r"(?i)authoriz|denied|\bACLs?\b|permission|hid(den|e)|visible|may not|without Read"
 REFUSED = r"(?i)authentication"
 FAILED = (r"(?i)error|fail|timed? ?out|cannot|could not|unknown|unavailable|unreachable|incomplete"
-          r"|retrying|no response|not (known|checked|available|respond)|closed|missing|waiting"
-          r"|silent")
+          r"|retrying|no response|not (known|checked|available|respond|serve)|closed|missing"
+          r"|waiting|silent")
 
 
 def mask(text):
