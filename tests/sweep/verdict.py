@@ -32,7 +32,7 @@ DENIED = r"(?i)authoriz|denied|\bACLs?\b|permission|hid(den|e)|visible|may not|w
 REFUSED = r"(?i)authentication"
 FAILED = (r"(?i)error|fail|timed? ?out|cannot|could not|unknown|unavailable|unreachable|incomplete"
           r"|retrying|no response|not (known|checked|available|respond|serve)|closed|missing"
-          r"|waiting|silent")
+          r"|waiting|silent|visible|\bfenced")
 
 
 def mask(text):

@@ -26,6 +26,7 @@ SHORT_TIMEOUT_MS = 1500
 # A command that has said why it waits may wait forever. One that has not gets SILENCE_S.
 PATIENCE_S = 4
 SILENCE_S = 45
+START_S = 600  # for a JVM on a busy machine
 SERVICES = {"registry": "--registry $REGISTRY", "connectors": "--connect $CONNECT"}
 
 
@@ -86,7 +87,7 @@ class World(contextlib.ExitStack):
             self.admin(line)
 
     def await_brokers(self):
-        self.admin(f"wait --brokers $BROKERS --in-sync --timeout {WAIT_S}s")
+        self.admin(f"wait --brokers $BROKERS --in-sync --timeout {START_S}s")
 
     def prepare(self, case):
         run = Run(self, SHARED_SUFFIX if case.setup is None else None)
