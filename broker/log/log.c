@@ -471,7 +471,7 @@ static void open_remote_start(struct log *log, int64_t checkpointed_offset)
 	int64_t offset = checkpointed_offset;
 
 	if (log->epochs.count > 0)
-		offset = log->epochs.entries[0].start_offset;
+		offset = MAX(log->epochs.entries[0].start_offset, log->marked_start_offset);
 	else if (!log->epochs.is_lost)
 		return;
 	if (log->tiering != LOG_TIERING_OFF && offset < log->start_offset)
@@ -484,6 +484,7 @@ static int open_offsets(struct log *log, int64_t recover_from, struct err *err)
 	int64_t wanted_start = checkpointed_start(log);
 	int rc;
 
+	wanted_start = MAX(wanted_start, log->marked_start_offset);
 	log->start_offset = MAX(wanted_start, log->segments[0]->base_offset);
 	open_remote_start(log, wanted_start);
 	if (recover_from != INT64_MAX) {
@@ -663,19 +664,24 @@ struct log_options log_reopen_options(const struct log *log)
 
 /* ---- Closing --------------------------------------------------------------------------------- */
 
-static void log_close_now(struct log *log)
+void log_detach(struct log *log)
 {
-	log->is_closed = true;
 	log_cancel_patch(log, NULL);
 	list_remove(&log->sync.link);
 	list_remove(&log->index_link);
 	if (log->cleaner)
 		cleaner_forget(log->cleaner, log);
+}
+
+static void log_close_now(struct log *log)
+{
+	log->is_closed = true;
+	log_detach(log);
 	if (!log->sync.job)	/* else its end frees the log */
 		log_free(log);
 }
 
-int log_close(struct log *log, struct err *err)
+int log_finish(struct log *log, struct err *err)
 {
 	int rc = log_usable(log, err);
 
@@ -688,8 +694,13 @@ int log_close(struct log *log, struct err *err)
 		if (rc < 0)
 			rc = log_error(log, rc, err, "closing a segment");
 	}
-	if (rc == 0)
-		rc = log_checkpoint(log, err);
+	return rc < 0 ? rc : log_checkpoint(log, err);
+}
+
+int log_close(struct log *log, struct err *err)
+{
+	int rc = log_finish(log, err);
+
 	log_close_now(log);
 	return rc;
 }

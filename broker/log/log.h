@@ -443,6 +443,10 @@ struct epoch_entry {
 int32_t log_latest_epoch(const struct log *log);	/* -1: none */
 /* A leader's first deed: its epoch begins at the log end. 0 or E_OFFLINE. */
 MUST_USE int log_assign_epoch(struct log *log, int32_t leader_epoch, struct err *err);
+/* Has leader-epoch-checkpoint updated in the background, instead of by the next flush. Once that
+ * file exists, recovery trusts the checkpointed recovery point: call this only when no line of an
+ * earlier log with this name is left. */
+void log_write_epochs_later(struct log *log);
 /* Answers OffsetsForLeaderEpoch: the largest epoch <= `leader_epoch` and where it ends (-1, -1 if
  * undefined; for the current latest epoch the log end). */
 void log_epoch_end(const struct log *log, int32_t leader_epoch, int32_t *epoch_found,
@@ -467,6 +471,9 @@ MUST_USE int log_truncate_fully(struct log *log, int64_t offset, struct err *err
 MUST_USE int log_move_start(struct log *log, int64_t offset, struct err *err);
 /* The same for a follower or raft: only bounded by the log end. */
 MUST_USE int log_follow_start(struct log *log, int64_t offset, struct err *err);
+/* Makes the log start survive a crash of the process, without a sync. Call it before a deletion is
+ * acknowledged. Does nothing on a disk that has no room even for an empty file. */
+MUST_USE int log_mark_start(struct log *log, struct err *err);
 
 /* ---- Syncing --------------------------------------------------------------------------------- */
 

@@ -26,6 +26,7 @@
 #include "base/file_ref.h"
 #include "base/list.h"
 #include "base/map.h"
+#include "base/parallel.h"
 #include "base/uuid.h"
 #include "config/config.h"
 #include "log/log.h"
@@ -89,6 +90,8 @@ struct replica_options {
 	void (*leader_lost)(void *ctx, int32_t leader_id);
 	/* A log was cleaned: cleaner-offset-checkpoint should be written. NULL: not wanted. */
 	void (*cleaned)(void *ctx);
+	/* For replica_set_close(). NULL: it closes one log after the other. */
+	parallel_fn *parallel;
 };
 
 struct replica_set;
@@ -174,6 +177,8 @@ struct replica_report {
 };
 void replica_set_report(struct replica_set *set,
 			void (*line)(void *ctx, const struct replica_report *report), void *ctx);
+/* The checkpoints of `dir` have been written, and have no line of a replica that has left. */
+void replica_set_checkpointed(struct replica_set *set, unsigned dir);
 
 /* For metrics: since the start, and now. */
 struct replica_stats {
@@ -268,6 +273,9 @@ struct partition {
 	/* rebuild.h: the last append to a compacted log as it was opened; -1 once it is current */
 	int64_t found_append_ms;
 	int64_t in_sync_ms; /* when it last had all committed records, by the wall clock; or 0 */
+	/* The checkpointed high watermark, if the log was opened without reaching it and may lead
+	 * all the same; 0 otherwise, and once it has led. */
+	int64_t lost_end_offset;
 	struct log *future;       /* while it moves to another directory; else NULL */
 	unsigned future_dir;
 	int64_t future_flush_offset; /* the log end when the swap was first due; -1: not yet */

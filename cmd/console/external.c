@@ -1,5 +1,7 @@
 /* The console's child processes: other kavka commands and the editor. */
 #include "cmd/cli/connection/profile.h"
+#include "cmd/cli/help/hint.h"
+#include "cmd/cli/process/no_exec.h"
 #include "cmd/console/console_int.h"
 
 #include "base/memory_file.h"
@@ -39,6 +41,7 @@ static int external_start(struct console *c, const struct shell_words *words,
 			     client_config_str(c->admin.config, CC_BOOTSTRAP_SERVERS)),
 		arena_printf(&c->scratch, COMMAND_CONFIG_VARIABLE "=/dev/fd/%d",
 			     SUBPROCESS_EXTRA_FD),
+		NO_EXEC_VARIABLE "=1",
 		NULL,
 	};
 	int rc;
@@ -82,11 +85,18 @@ int external_run(struct console *c, const struct shell_words *words, struct err 
 	struct subprocess child = {0};
 	int rc;
 
+	for (unsigned i = 0; i < words->count; i++)
+		if (strstr(words->items[i], HINT_SECRET_PREFIX))
+			return err_set(err, E_USAGE, "replace %s: variables are not expanded",
+				       words->items[i]);
 	prompt_suspend(c->prompt);
 	rc = external_start(c, words, options, &child, err);
 	if (rc == 0)
 		rc = external_wait(c, child.pid, words->items[0], err);
-	/* The command may have added partitions. */
+	/* The command may have added partitions or subjects. */
+	c->format.is_rechecked = false;
+	if (strcmp(command_find(words->items[0])->name, "registry") == 0)
+		topic_format_look_up(c);
 	if (c->receiver.consumer)
 		client_refresh(c->receiver.connection.client);
 	if (c->sender.producer)
@@ -143,7 +153,7 @@ static int external_edit_file(struct console *c, const char *path, const char **
 
 int external_edit(struct console *c, const char **text, struct err *err)
 {
-	const char *dir = getenv("TMPDIR");
+	const char *dir = getenv("TMPDIR"), *before = *text;
 	char *path =
 		arena_printf(&c->scratch, "%s/kavka-record-XXXXXX", dir && *dir ? dir : "/tmp");
 	int fd = mkstemp(path), rc = 0;
@@ -156,5 +166,9 @@ int external_edit(struct console *c, const char **text, struct err *err)
 	if (rc == 0)
 		rc = external_edit_file(c, path, text, err);
 	unlink(path);
+	if (rc == 0 && !**text)
+		return err_set(err, E_INTERRUPTED, "the text is empty: nothing was sent");
+	if (rc == 0 && strcmp(*text, before) == 0)
+		return console_confirm(c, "The text is unchanged. Send it?", err);
 	return rc;
 }

@@ -3,6 +3,7 @@
 #include "cmd/cli/connection/name_prefix.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/process/signals.h"
+#include "cmd/cli/records/caveats.h"
 #include "cmd/cli/records/decoding.h"
 #include "cmd/cli/records/zoneless.h"
 #include "cmd/cli/terminal/progress.h"
@@ -22,9 +23,10 @@ struct copy_args {
 	struct registry_args registry;
 	struct selection_args selection;
 	struct formatter_args formatter;
-	const char *group, *offset, *until, *pipe, *origins;
+	const char *group, *offset, *until, *pipe, *origins, *partitioner;
+	bool exact_times;
 	int64_t max_messages, transaction_records, rate;
-	bool follow, json, dry_run, to_origin;
+	bool follow, json, dry_run, to_origin, no_commit;
 };
 
 struct copy {
@@ -81,12 +83,20 @@ static const struct opt copy_opts[] = {
 		 "stopped."},
 	{"until", OPT_STRING, AT(until), .arg = "offset", .complete = COMPLETE_WORDS,
 	 .words = "end", .help = "The stop position; defaults to the current end offsets."},
+	OPTS_EXACT_TIMES(0),
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "count", .brief = 'c', .value = "-1",
 	 .min = -1, .max = INT64_MAX, .help = "Stop after this many records."},
 	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'G', .complete = COMPLETE_GROUP,
 	 .summary = "The group that records the progress",
 	 .help = "The group whose offsets record the copy's progress; defaults to "
 		 "kavka-copy.FROM.TO."},
+	{"no-commit", OPT_FLAG, AT(no_commit),
+	 .help = "Keep no progress and use no group, so that the source may be read-only; each run "
+		 "starts over."},
+	{"partitioner", OPT_STRING, AT(partitioner), .arg = "name", .complete = COMPLETE_WORDS,
+	 .words = KEY_PARTITIONER_WORDS,
+	 .help = "The client whose hash of the key places the records that cannot keep their "
+		 "partition: java (the default), librdkafka or sarama."},
 	{"transaction-records", OPT_INT, AT(transaction_records), .arg = "count", .value = "10000",
 	 .min = 1, .max = INT32_MAX, .help = "The maximum number of records per transaction."},
 	{"output", OPT_STRING, AT(output.format), .arg = "format", .complete = COMPLETE_WORDS,
@@ -107,12 +117,12 @@ static const struct example copy_examples[] = {
 };
 
 static const struct opt_group copy_opt_groups[] = {
-	{"Record selection", "offset until follow max-messages " SELECTION_OPT_NAMES},
+	{"Record selection", "offset until exact-times follow max-messages " SELECTION_OPT_NAMES},
 	{"Replay", "to-origin origins rate"},
-	{"Transformation", "pipe json format"},
+	{"Transformation", "pipe json format partitioner"},
 	{"Deserialization for filters and --pipe", DECODING_OPT_NAMES},
 	{"Target cluster", "to-bootstrap-server to-config to-profile"},
-	{"Progress and transactions", "group transaction-records dry-run"},
+	{"Progress and transactions", "group no-commit transaction-records dry-run"},
 	{0},
 };
 
@@ -144,6 +154,8 @@ static int copy_places(const struct copy_args *args, struct copy_options *o, str
 		return err_add(err, E_USAGE, "--offset");
 	if (args->until && place_parse(args->until, clock_wall_ms(), &o->until, err) < 0)
 		return err_add(err, E_USAGE, "--until");
+	if (o->offset.kind == PLACE_STORED && args->no_commit)
+		return err_set(err, E_USAGE, "--offset stored cannot be combined with --no-commit");
 	if (o->offset.kind == PLACE_STOP_TIME && !args->until)
 		o->until = o->offset;
 	if (o->offset.kind == PLACE_STOP_TIME || o->offset.kind == PLACE_STORED)
@@ -154,7 +166,11 @@ static int copy_places(const struct copy_args *args, struct copy_options *o, str
 		o->until.kind = PLACE_TIME;
 	if (o->until.kind == PLACE_NONE && !args->follow)
 		o->until.kind = PLACE_END;
-	return 0;
+	if (args->exact_times && o->until.kind == PLACE_TIME && o->offset.kind == PLACE_NONE)
+		return err_set(err, E_USAGE,
+			       "--exact-times needs --offset: it reads beyond the end time, so no "
+			       "run can continue where the previous one stopped");
+	return time_window_init(&o->times, o->offset, o->until, args->exact_times, err);
 }
 
 static int copy_init_decoding(struct copy *c, struct err *err)
@@ -222,6 +238,8 @@ static int copy_options(struct copy *c, struct err *err)
 			       "a source topic is required: kavka copy FROM --to-origin");
 	/* A dead letter that fails again would be replayed forever. */
 	if (opt_conflict(run, "to-origin", "follow pipe", err) < 0 ||
+	    opt_conflict(run, "no-commit", "group to-origin", err) < 0 ||
+	    opt_conflict(run, "partitioner", "to-origin", err) < 0 ||
 	    opt_conflict(run, "json", args->to_origin ? "output" : "", err) < 0)
 		return E_USAGE;
 	if (run->word_count != 2 && !(args->to_origin && run->word_count == 1))
@@ -234,6 +252,7 @@ static int copy_options(struct copy *c, struct err *err)
 		.fallback = args->to_origin && run->word_count == 2 ? run->words[1] : NULL,
 		.rate = args->rate,
 		.group = args->group,
+		.avoids_group = args->no_commit,
 		.is_one_cluster =
 			opt_given_count(run, "to-bootstrap-server to-config to-profile") == 0,
 		.follows = args->follow,
@@ -256,8 +275,11 @@ static int copy_options(struct copy *c, struct err *err)
 	if (args->json && args->formatter.format)
 		return err_set(err, E_USAGE,
 			       "--format is only for a command whose input is not JSON");
+	if (args->partitioner && key_partitioner_parse(args->partitioner, &o->partitioner, err) < 0)
+		return E_USAGE;
 	if (args->origins) {
-		o->origins = filter_new(filter_quote_all_names(&run->arena, args->origins), err);
+		o->origins = filter_new(
+			filter_quote(&run->arena, args->origins, PURPOSE_DESTROY, NULL, 0), err);
 		if (!o->origins)
 			return err_add(err, E_USAGE, "--origins");
 	}
@@ -426,6 +448,7 @@ static int copy_until_done(struct copy *c)
 	rc = copying_run(c->copying, &err);
 	progress_end(&c->progress);
 	signals_stop(&c->signals);
+	caveats_report_times(c->run, copying_times(c->copying));
 	if (rc < 0)
 		code = help_failure(c->run, &err);
 	if (rc < 0 ? copying_count(c->copying) > 0 : copying_is_partial(c->copying))

@@ -9,14 +9,16 @@
  * Progress is kept in the offsets of a consumer group of the source cluster, and nowhere else:
  * after any failure or rebalance the copy resumes from what is committed there. Within a cluster,
  * records and offsets are committed in one transaction, so each record arrives exactly once.
- * Between clusters the offsets follow the records, so each arrives at least once. One thread. */
+ * Between clusters the offsets follow the records, so each arrives at least once. With
+ * options.avoids_group the offsets are kept in memory instead. One thread. */
 #ifndef KAVKA_CMD_COPY_COPYING_H
 #define KAVKA_CMD_COPY_COPYING_H
 
 #include "client/client.h"
+#include "client/producer/key_partition.h"
 #include "format/formatter.h"
 #include "pattern/filter.h"
-#include "range/place.h"
+#include "range/time_window.h"
 #include "selector/selector.h"
 
 struct copying;
@@ -32,18 +34,21 @@ struct copy_options {
 	struct filter *origins;   /* those that a letter may name; NULL: any */
 	const char *group;        /* NULL: named after source and target */
 	const char *group_prefix; /* before that generated name; may be NULL */
+	bool avoids_group;        /* the source is only read, and the next run starts over */
 	bool is_one_cluster;      /* both configs are for the same one */
 	bool follows;             /* topics and partitions that appear later are copied too */
 	bool is_dry; /* nothing is changed; the counts are upper bounds of those of a run */
 	/* Where the run begins (PLACE_NONE: at the committed offsets) and ends (PLACE_NONE: never).
 	 * Neither is PLACE_STORED or PLACE_STOP_TIME. */
 	struct place offset, until;
+	struct time_window times; /* of these two */
 	/* Partitions that exist at the start and have no committed offset begin at their end. */
 	bool resets_to_end;
 	struct selector *selector; /* NULL: all records */
 	int64_t records_max;       /* -1: no limit */
 	int64_t transaction_records;
-	int64_t rate;                /* selected records per second; 0: no limit */
+	enum key_partitioner partitioner; /* for the records that do not keep their partition */
+	int64_t rate;                     /* selected records per second; 0: no limit */
 	const char *pipe;            /* a shell command that transforms the records; NULL: none */
 	struct formatter *formatter; /* of its input */
 	bool is_pipe_json;           /* its output is records as JSON, not values */
@@ -105,5 +110,7 @@ int64_t copying_written_count(const struct copying *c);
 bool copying_is_partial(const struct copying *c);
 void copying_each_topic(const struct copying *c,
 			void (*each)(void *ctx, const struct copy_result *), void *ctx);
+/* options.times, with the disorder that the run has seen. */
+const struct time_window *copying_times(const struct copying *c);
 
 #endif

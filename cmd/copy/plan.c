@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin/admin.h"
+#include "cluster/hidden.h"
 #include "transfer/continuity.h"
 #include "pattern/filter.h"
 #include "client/admin/open_txn.h"
@@ -237,6 +238,38 @@ static void plan_find_missing(struct copying *c, const struct planned_topic *top
 	}
 }
 
+static bool plan_would_match(void *ctx, struct str name)
+{
+	return plan_matches(ctx, name, filter_is_internal(name));
+}
+
+/* Warns of the sources that the listing has omitted because of ACLs. */
+static int plan_find_hidden(struct copying *c, const struct plan *all, struct err *err)
+{
+	struct arena *a = &c->session_arena;
+	struct hidden_topics hidden = {a, .matters = plan_would_match, .ctx = c};
+	struct str *listed = arena_array(a, all->count + 1, sizeof(*listed)), *absent;
+	struct filter *filter = filter_new(c->options.from, NULL);
+	int rc = hidden_search(&hidden, c->source.client, err);
+
+	for (size_t i = 0; i < all->count; i++)
+		listed[i] = all->topics[i].name;
+
+	size_t count = filter_unmatched_names(filter, listed, all->count, a, &absent);
+
+	filter_free(filter);
+	for (size_t i = 0; i < count; i++)
+		hidden_suspect(&hidden, absent[i]);
+	if (rc == 0 && count > 0)
+		rc = hidden_confirm(&hidden, c->source.client, err);
+	if (rc == 0 && hidden.count > 0)
+		c->options.warn(c->options.ctx, arena_printf(a, "not authorized to describe %s",
+							     hidden_text(&hidden)));
+	else if (rc == 0 && hidden_warning(&hidden))
+		c->options.warn(c->options.ctx, hidden_warning(&hidden));
+	return rc;
+}
+
 static int plan_sources(struct copying *c, struct err *err)
 {
 	struct plan all;
@@ -250,6 +283,10 @@ static int plan_sources(struct copying *c, struct err *err)
 		c->options.is_one_cluster || str_eq(all.cluster_id, c->target_cluster_id);
 	if (c->pattern)
 		plan_prefer_name(c, &all);
+	if (c->pattern && !c->missing)
+		rc = plan_find_hidden(c, &all, err);
+	if (rc < 0)
+		return rc;
 	for (size_t i = 0; i < all.count; i++) {
 		const struct planned_topic *t = &all.topics[i];
 		struct str to;
@@ -370,9 +407,11 @@ static int plan_targets(struct copying *c, struct err *err)
 /* The layout inferred from this session alone; the committed offsets may raise it. */
 static enum copy_layout plan_layout(const struct copying *c, const struct copy_topic *t)
 {
-	if (c->options.pipe || t->target->partition_count != t->part_count)
+	if ((c->options.pipe && !c->options.is_pipe_json) ||
+	    t->target->partition_count != t->part_count)
 		return LAYOUT_BY_KEY;
-	return t->target->is_created ? LAYOUT_MIRRORED : LAYOUT_KEPT;
+	/* Growing the target would move the keys that a command has changed. */
+	return t->target->is_created && !c->options.pipe ? LAYOUT_MIRRORED : LAYOUT_KEPT;
 }
 
 /* Adding partitions to a shared target would move the keys of the other sources. */
@@ -590,7 +629,8 @@ static int plan_ranges(struct copying *c, struct err *err)
 	/* An end time is searched from the start on. */
 	bool needs_start = plan_has_unresolved_seek(c) || until.kind == PLACE_TIME;
 
-	all = plan_bounds(c, needs_start ? c->options.offset : none, has_end ? until : none, err);
+	all = plan_bounds(c, needs_start ? c->options.offset : none,
+			  has_end ? time_window_read_end(&c->options.times, until) : none, err);
 	if (!all)
 		return err->code;
 	c->is_until_future = is_future;
@@ -690,7 +730,7 @@ int plan_update_ends(struct copying *c, const struct position *offsets, size_t c
 	free(checks);
 	if (rc == 0)
 		rc = history_check(c, offsets, count, err);
-	if (rc == 0 && c->options.until.kind == PLACE_TIME && !c->is_until_future)
+	if (rc == 0 && time_window_ends_early(&c->options.times) && !c->is_until_future)
 		rc = plan_resume_end_time(c, offsets, count, err);
 	return rc;
 }

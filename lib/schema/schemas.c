@@ -37,7 +37,9 @@ struct answer {
 struct schemas {
 	struct http_session *http;
 	struct map answers;
-	bool is_in_context; /* the URL names one */
+	bool is_in_context;                                    /* the URL names one */
+	void (*added)(void *ctx, const struct schema *schema); /* may be NULL */
+	void *added_ctx;
 };
 
 static const char *const kind_words[] = {
@@ -142,6 +144,13 @@ void schemas_free(struct schemas *r)
 	map_fini(&r->answers);
 	http_session_free(r->http);
 	free(r);
+}
+
+void schemas_on_register(struct schemas *r, void (*added)(void *ctx, const struct schema *schema),
+			 void *ctx)
+{
+	r->added = added;
+	r->added_ctx = ctx;
 }
 
 struct http_session *schemas_http(struct schemas *r)
@@ -433,14 +442,17 @@ static bool lookup_left_context(const struct schemas *r, const char *subject,
 	return !r->is_in_context && subject_context_len(found) > 0 && strcmp(found, subject) != 0;
 }
 
+enum text_use { TEXT_DRAFT, TEXT_LOOK_UP, TEXT_REGISTER };
+
 static int schemas_by_text(struct schemas *r, const char *subject, enum schema_kind kind,
-			   const char *text, const json_t *references, bool may_register,
+			   const char *text, const json_t *references, enum text_use use,
 			   const struct schema **out, struct err *err)
 {
 	struct answer *a;
 	json_t *body, *json;
+	bool may_register = use == TEXT_REGISTER, is_new;
 	char *key;
-	int rc;
+	int rc = 0;
 
 	if (!utf8_is_valid(str_of(subject)))
 		return err_set(err, E_INVALID, "the subject is not valid UTF-8");
@@ -454,12 +466,16 @@ static int schemas_by_text(struct schemas *r, const char *subject, enum schema_k
 		return answer_give(a, out, err);
 	}
 	body = register_body(kind, text, references);
-	rc = register_post(r, subject, "", body, &json, err);
+	if (use == TEXT_DRAFT)
+		json = json_object();
+	else
+		rc = register_post(r, subject, "", body, &json, err);
 	if (rc == 0 && may_register && lookup_left_context(r, subject, json)) {
 		json_decref(json);
 		rc = E_NOT_FOUND;
 	}
-	if (rc == E_NOT_FOUND && may_register) {
+	is_new = rc == E_NOT_FOUND && may_register;
+	if (is_new) {
 		if (err)
 			*err = (struct err){0};
 		rc = register_post(r, subject, "/versions", body, &json, err);
@@ -484,6 +500,8 @@ static int schemas_by_text(struct schemas *r, const char *subject, enum schema_k
 		a->schema.references = json_deep_copy(references);
 		json_array_append_new(a->json, (json_t *)a->schema.references);
 	}
+	if (is_new && r->added)
+		r->added(r->added_ctx, &a->schema);
 	return answer_give(a, out, err);
 }
 
@@ -491,13 +509,19 @@ int schemas_register(struct schemas *r, const char *subject, enum schema_kind ki
 		     const char *text, const json_t *references, const struct schema **out,
 		     struct err *err)
 {
-	return schemas_by_text(r, subject, kind, text, references, true, out, err);
+	return schemas_by_text(r, subject, kind, text, references, TEXT_REGISTER, out, err);
 }
 
 int schemas_look_up(struct schemas *r, const char *subject, enum schema_kind kind, const char *text,
 		    const json_t *references, const struct schema **out, struct err *err)
 {
-	return schemas_by_text(r, subject, kind, text, references, false, out, err);
+	return schemas_by_text(r, subject, kind, text, references, TEXT_LOOK_UP, out, err);
+}
+
+int schemas_draft(struct schemas *r, const char *subject, enum schema_kind kind, const char *text,
+		  const json_t *references, const struct schema **out, struct err *err)
+{
+	return schemas_by_text(r, subject, kind, text, references, TEXT_DRAFT, out, err);
 }
 
 int schemas_version_of(struct schemas *r, const struct schema *schema)

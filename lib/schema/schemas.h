@@ -45,6 +45,10 @@ void schemas_free(struct schemas *r); /* NULL is fine */
 /* Failed lookups are remembered until this is called. */
 void schemas_forget_failures(struct schemas *r);
 
+/* Calls `added` whenever schemas_register() has added a version to a subject. */
+void schemas_on_register(struct schemas *r, void (*added)(void *ctx, const struct schema *schema),
+			 void *ctx);
+
 /* For requests that concern no schema. */
 struct http_session *schemas_http(struct schemas *r);
 
@@ -64,6 +68,10 @@ MUST_USE int schemas_register(struct schemas *r, const char *subject, enum schem
 MUST_USE int schemas_look_up(struct schemas *r, const char *subject, enum schema_kind kind,
 			     const char *text, const json_t *references, const struct schema **out,
 			     struct err *err);
+/* The same without a request, for a dry run: the id is 0. */
+MUST_USE int schemas_draft(struct schemas *r, const char *subject, enum schema_kind kind,
+			   const char *text, const json_t *references, const struct schema **out,
+			   struct err *err);
 /* The version of a schema from schemas_register(), which most registries report only in a lookup; 0
  * if that fails. */
 int schemas_version_of(struct schemas *r, const struct schema *schema);

@@ -5,6 +5,9 @@
 # The owner of a lab types kavka's command lines. In a class, the student and the teacher type
 # Apache's. The .bats files are separate so that their labs run in parallel.
 
+# LESSON:STEP for each step whose subject is a warning. All others must be quiet.
+declare -ga demonstrated_warnings=(keys:4)
+
 # as USER ARGUMENT...: kavka with that user's home.
 as()
 {
@@ -144,6 +147,8 @@ enter()
 must_enter()
 {
 	wait_for 60 enter "$@" || { echo "step $1: $printed" >&2; return 1; }
+	[[ $printed != *": warning: "* || " ${demonstrated_warnings[*]} " == *" $lesson:$1 "* ]] ||
+		{ echo "step $1 warns: $printed" >&2; return 1; }
 }
 
 # has_printed PATTERN
@@ -220,11 +225,11 @@ job()
 	complete "$1"
 }
 
-# never_graded RESULT: in a class, the teacher's grading has no step with such a result.
+# never_graded RESULT [OPTION]: in a class, the teacher's grading has no step with such a result.
 never_graded()
 {
 	[ "$learner" = student ] || return 0
-	printed=$(kavka lab grade "$lesson" --json 2>&1) || true
+	printed=$(kavka lab grade "$lesson" --json "${@:2}" 2>&1) || true
 	has_printed '*@(no step can be graded|"result":)*'
 	[[ ! $printed =~ \"result\":\"($1)\" ]] || { echo "$printed" >&2; return 1; }
 }
@@ -244,6 +249,7 @@ take()
 	never_graded passed
 	"take_${1//-/_}"
 	never_graded 'failed|unknown'
+	never_graded 'failed|unknown' --final
 	as "$learner" lab lesson --list --json | jq -se "any(.lesson == \"$1\" and .steps == .done)"
 }
 
