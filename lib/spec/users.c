@@ -1,6 +1,9 @@
+#define SAY_PLACE "spec"
 #include "spec/users.h"
 
+#include "base/say.h"
 #include "base/text_list.h"
+#include "client/admin/admin.h"
 #include "client/client.h"
 #include "wire/errors.h"
 #include "wire/messages.h"
@@ -21,8 +24,15 @@ int scram_users_read(struct scram_users *out, struct client *client, struct aren
 	*out = (struct scram_users){0};
 	if (rc == E_INTERRUPTED)
 		return err_set(err, rc, "%s", err_message(&why));
-	if (rc < 0 || response->error_code != KERR_NONE)
+	if (rc == 0 && response->error_code != KERR_NONE)
+		rc = admin_error(&why, response->error_code, response->error_message,
+				 "DescribeUserScramCredentials");
+	if (rc < 0) {
+		/* Many clusters have no SCRAM, and a denial is reported for the ACLs. */
+		if (rc != E_UNSUPPORTED && !kafka_error_is_fatal(why.kafka_error))
+			say_warn("cannot list the SCRAM users: %s", err_message(&why));
 		return 0;
+	}
 	out->is_known = true;
 	out->names = arena_array(arena, (size_t)response->results_count + 1, sizeof(*out->names));
 	for (int32_t i = 0; i < response->results_count; i++)
