@@ -5,6 +5,7 @@
 #include "base/text_list.h"
 #include "client/admin/admin.h"
 #include "client/client.h"
+#include "cluster/fact.h"
 #include "wire/errors.h"
 #include "wire/messages.h"
 
@@ -29,7 +30,7 @@ int scram_users_read(struct scram_users *out, struct client *client, struct aren
 				 "DescribeUserScramCredentials");
 	if (rc < 0) {
 		/* Many clusters have no SCRAM, and a denial is reported for the ACLs. */
-		if (rc != E_UNSUPPORTED && !kafka_error_is_fatal(why.kafka_error))
+		if (!fact_is_refusal(&why))
 			say_warn("cannot list the SCRAM users: %s", err_message(&why));
 		return 0;
 	}

@@ -16,6 +16,7 @@ class Case:
     warns: str = ""  # a part of its standard error
     is_listing: bool = False  # it omits in silence what the user may not describe
     is_job: bool = False  # it outlasts a failover
+    needs_kavka: bool = False  # Apache's broker lacks its requests
     is_sampled: bool = False  # it shows a failure, and its next sample is the retry
     unrepeatable: str = ""  # the requests whose lost response may change its report
     varies: str = ""  # matches the members that differ between undisturbed runs
@@ -162,7 +163,7 @@ CASES = [
     Case("reassign --json --list"),
     *selections("reassign --json --balance --dry-run", COMMAS),
     Case(f"replica-verification --once --topics-include {PATTERN}", varies="^out"),
-    Case("repair --json"),
+    Case("repair --json", needs_kavka=True),
     Case("wait --json --once --in-sync"),
     Case("wait --json --once -t a-@ -t b-@"),
     Case("wait --json --once -g g-@ --caught-up", status=1),
