@@ -113,7 +113,8 @@ int scram_fetch(struct configs *c, struct describe_user_scram_credentials_respon
 		WIRE_NEW(c->arena, describe_user_scram_credentials_request);
 	int rc;
 
-	request->users_count = -1; /* all */
+	/* All users. With a null list, Apache's broker fails to send a denial. */
+	request->users_count = 0;
 	if (c->entities.name_count > 0) {
 		request->users =
 			WIRE_ARRAY(c->arena, describe_user_scram_credentials_request_user_name, 1);

@@ -16,7 +16,7 @@
 int scram_users_read(struct scram_users *out, struct client *client, struct arena *arena,
 		     struct err *err)
 {
-	struct describe_user_scram_credentials_request request = {.users_count = -1};
+	struct describe_user_scram_credentials_request request = {.users_count = 0}; /* all */
 	struct describe_user_scram_credentials_response *response;
 	struct err why = {0};
 	int rc = client_call(client, TO_ANY, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &request, arena,

@@ -99,7 +99,7 @@ static void lookup_users(struct lookup *lookup, const char *prefix)
 	struct describe_user_scram_credentials_response *response;
 	struct err err = {0};
 
-	request->users_count = -1; /* all */
+	request->users_count = 0; /* all */
 	if (client_call(lookup->client, TO_ANY, API_DESCRIBE_USER_SCRAM_CREDENTIALS, request,
 			&lookup->arena, (void **)&response, NULL, &err) < 0)
 		return;
