@@ -577,6 +577,9 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 	file_sink value.converter=AvroConverter "value.converter.schema.registry.url=$url" \
 		value.converter.max.retries=2 errors.tolerance=all \
 		consumer.override.session.timeout.ms=2000 consumer.override.heartbeat.interval.ms=100
+	await_log shared "$url: connection refused"
+	REGISTRY_LISTEN=${url#http://} "$support_dir/schema-registry" start "$PWD/registry" "$BROKER" \
+		--topic "$T-schemas"
 	await_committed 1
 }
 
@@ -590,8 +593,7 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 		value.converter.max.retries=1 errors.tolerance=all \
 		"errors.deadletterqueue.topic.name=$T-dlq" errors.deadletterqueue.topic.replication.factor=1 \
 		consumer.override.max.poll.interval.ms=500 consumer.override.heartbeat.interval.ms=100
-	wait_for "$CONNECT_WAIT_S" awk "/connect-$T: max.poll.interval.ms exceeded/ { n++ } END { exit n < 2 }" \
-		"$(worker_dir shared)/log"
+	await_log shared "connect-$T: max.poll.interval.ms exceeded"
 	file_sink
 	await_committed 2
 	[ "$(records "$T-dlq" | wc -l)" -eq 0 ]

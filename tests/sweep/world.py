@@ -93,6 +93,8 @@ class World(contextlib.ExitStack):
         run = Run(self, SHARED_SUFFIX if case.setup is None else None)
         for line in case.setup or []:
             run.admin(line)
+        if case.setup:
+            run.settle()
         return run
 
     @contextlib.contextmanager
@@ -116,6 +118,12 @@ class Run:
         return execute(KAVKA, *self._words(line, connection, {}), stdin=INPUT, status=status,
                        cwd=self.directory, env=self.world.env)
 
+    def settle(self):
+        """Apache's broker applies metadata after the controller's response, but in order."""
+        if self.world.cluster[1].kind == "apache":
+            self.admin("topics create settled-@ --wait")
+            self.admin("topics delete settled-@ --wait")
+
     def perform(self, case, disturbance):
         """Runs the case, removes its objects, and returns the Outcome."""
         fault = disturbance if isinstance(disturbance, Fault) else None
@@ -128,6 +136,8 @@ class Run:
                 status, out, err = self._execute(words, is_endless)
         effect = ""
         if case.effect and status == case.status:
+            if case.setup is not None:
+                self.settle()
             effect = self.admin(case.effect, None).stdout
         if case.setup == CONNECTOR or case.line in CONNECTOR:
             self.admin("connectors delete c-@", None)
