@@ -19,7 +19,7 @@ MASKS = [
     (r"x\d{5}", "@"),
     (r"127\.0\.0\.1:\d+( via [\d.]+:\d+)?", "ADDRESS"),
     (r"\d{4}-\d\d-\d\d[T ][\d:.,]+", "TIME"),
-    (r"-?\b([\d.]+ ?(ms|[smh]|seconds?))+\b", "DURATION"),
+    (r"-?\b(\d[\d.]* ?(ms|[smh]|seconds?))+\b", "DURATION"),
     (r"(?m)^.*(% used|its clock and).*", r"MEASURED \1"),
     # Notes on the objects of concurrent runs, and on which attempt created a topic.
     (r"(?m)^kavka.*(more items? than the input|share groups, whose|: made topic).*\n", ""),
