@@ -28,7 +28,7 @@ MASKS = [
 PLACEMENT = r"(?i)leader|isr|elr|replica|broker|controller|observer|size|bytes"
 
 # How a run says what it is missing.
-DENIED = r"(?i)authoriz|denied|\bACLs?\b|permission|hid(den|e)|visible|may not|without Read"
+DENIED = r"(?i)authoriz|denied|\bACLs?\b|permission|hid[de]|visible|may not|without Read|allowed:"
 REFUSED = r"(?i)authentication"
 FAILED = (r"(?i)error|fail|timed? ?out|cannot|could not|unknown|unavailable|unreachable|incomplete"
           r"|retrying|no response|not (known|checked|available|respond|serve)|closed|missing"
