@@ -35,6 +35,25 @@ int acls_principal(const char *text, struct str *out, struct err *err)
 		       STR(*out));
 }
 
+/* Without the items that differ from an earlier one only in the blanks around them. */
+static struct opt_list distinct(struct arena *a, const struct opt_list *given)
+{
+	struct opt_list list = {arena_array(a, given->count + 1, sizeof(*list.items)), 0};
+	struct map seen;
+
+	map_init(&seen);
+	for (unsigned i = 0; i < given->count; i++) {
+		struct str item = trimmed(given->items[i]);
+
+		if (map_get(&seen, item.data, item.len))
+			continue;
+		map_put(&seen, arena_zalloc(a, sizeof(struct map_node)), item.data, item.len);
+		list.items[list.count++] = given->items[i];
+	}
+	map_fini(&seen);
+	return list;
+}
+
 static int pattern_of(const struct acls_args *args, int8_t *out, struct err *err)
 {
 	for (int type = ACL_ANY_PATTERN; type < ACL_PATTERN_COUNT; type++)
@@ -120,20 +139,22 @@ static int check_operations(const struct run *run, enum acl_resource type, uint3
 /* ---- Entries --------------------------------------------------------------------------------- */
 
 static int add_entries(struct run *run, struct wanted *w, uint32_t operations,
-		       enum acl_permission permission, const struct opt_list *principals,
+		       enum acl_permission permission, const struct opt_list *given_principals,
 		       const struct opt_list *given_hosts, struct err *err)
 {
-	const struct opt_list hosts = given_hosts->count > 0 ? *given_hosts : ANY_HOST;
-	size_t max = (size_t)principals->count * hosts.count * ACL_OPERATION_COUNT;
+	const struct opt_list principals = distinct(&run->arena, given_principals);
+	const struct opt_list hosts =
+		given_hosts->count > 0 ? distinct(&run->arena, given_hosts) : ANY_HOST;
+	size_t max = (size_t)principals.count * hosts.count * ACL_OPERATION_COUNT;
 	struct acl *all = arena_array(&run->arena, w->entry_count + max, sizeof(*all));
 	bool should_warn = !run->is_apache && verb_is(run, "add");
 
 	if (w->entry_count > 0)
 		memcpy(all, w->entries, w->entry_count * sizeof(*all));
 	w->entries = all;
-	for (unsigned i = 0; i < principals->count; i++) {
+	for (unsigned i = 0; i < principals.count; i++) {
 		struct str principal;
-		int rc = acls_principal(principals->items[i], &principal, err);
+		int rc = acls_principal(principals.items[i], &principal, err);
 
 		if (rc < 0)
 			return rc;
@@ -159,6 +180,27 @@ static int add_entries(struct run *run, struct wanted *w, uint32_t operations,
 
 /* ---- Resources ------------------------------------------------------------------------------- */
 
+/* A role is tested for what its clients need: they look up every resource, and create none. */
+static int add_checked(struct run *run, const struct acls_args *args, struct wanted_list *list,
+		       const struct acl *resource, struct err *err)
+{
+	enum acl_resource type = (enum acl_resource)resource->resource_type;
+	uint32_t operations = operations_for(args, type);
+
+	if (resource->name.len == 0)
+		return err_set(err, E_USAGE, "the resource name is empty");
+	if (operations == 0)
+		return err_set(err, E_USAGE, "--%s does not apply to the resource type %s",
+			       args->producer ? "producer" : "consumer", acl_resource_name(type));
+	if (args->producer || args->consumer)
+		operations = (operations | 1u << ACL_DESCRIBE) & ~(1u << ACL_CREATE);
+	if (operations & 1u << ACL_ALL)
+		operations |= (uint32_t)acl_operations_of(type);
+	list->items[list->count++] =
+		(struct wanted){.resource = *resource, .operations = operations};
+	return check_operations(run, type, operations, err);
+}
+
 static int add_resource(struct run *run, const struct acls_args *args, struct wanted_list *list,
 			const struct acl *resource, struct err *err)
 {
@@ -167,6 +209,8 @@ static int add_resource(struct run *run, const struct acls_args *args, struct wa
 	struct wanted *w = &list->items[list->count];
 	int rc;
 
+	if (verb_is(run, "check"))
+		return add_checked(run, args, list, resource, err);
 	if (operations == 0)
 		return 0;
 	/* No resource has an empty name, but the wildcard ACLs would match it. */

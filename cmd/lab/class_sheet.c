@@ -11,8 +11,10 @@
 
 #include <errno.h>
 #include <libgen.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 struct sheet {
 	struct run *run;
@@ -38,6 +40,21 @@ static void lessons_add(struct class_lessons *lessons, struct arena *a, const ch
 	class_lessons_append(lessons, a, name);
 }
 
+/* week-2 before week-10. */
+static int lessons_order(const void *a, const void *b)
+{
+	const char *x = *(const char *const *)a, *y = *(const char *const *)b;
+
+	for (;; x++, y++) {
+		size_t x_digits = strspn(x, "0123456789"), y_digits = strspn(y, "0123456789");
+
+		if (x_digits > 0 && y_digits > 0 && x_digits != y_digits)
+			return x_digits < y_digits ? -1 : 1;
+		if (*x != *y || !*x)
+			return strcmp(x, y);
+	}
+}
+
 /* Adds the lessons that have final grades, and for a gradebook those with recorded passes. */
 static int sheet_stored_lessons(const struct sheet *s, struct class_lessons *lessons,
 				struct err *err)
@@ -50,7 +67,8 @@ static int sheet_stored_lessons(const struct sheet *s, struct class_lessons *les
 	for (unsigned i = 0; i < found.count; i++)
 		lessons_add(lessons, s->lab->arena, found.items[i]);
 	if (lessons->count > 0)
-		qsort((void *)lessons->items, lessons->count, sizeof(*lessons->items), text_order);
+		qsort((void *)lessons->items, lessons->count, sizeof(*lessons->items),
+		      s->format == GRADE_GRADEBOOK ? lessons_order : text_order);
 	return rc;
 }
 
@@ -371,7 +389,7 @@ static const char *sheet_save_dir(const struct lab *lab)
 	return lab_make_dir(dir, NULL) == 0 ? dir : lab->dir;
 }
 
-int class_sheet_save(struct run *run, const struct lab *lab, struct err *err)
+static int sheet_save(struct run *run, const struct lab *lab, struct err *err)
 {
 	static const struct lab_args no_args;
 	struct sheet s = {
@@ -398,4 +416,23 @@ int class_sheet_save(struct run *run, const struct lab *lab, struct err *err)
 	if (rc == 0)
 		output_note(run, "saved the grades in %s", path);
 	return rc;
+}
+
+/* A damaged file or a full disk is a reason to reset a lab, and must not prevent it. Renaming the
+ * class's directory reads no file and needs no space. */
+int class_sheet_save(struct run *run, const struct lab *lab, struct err *err)
+{
+	const bool was_graded = access(lab_path(lab, CLASS_GRADING_DIR), F_OK) == 0 ||
+				access(lab_path(lab, CLASS_FINAL_DIR), F_OK) == 0;
+	struct err why = {0};
+	const char *kept;
+
+	if (!was_graded || sheet_save(run, lab, &why) == 0)
+		return 0;
+	kept = class_record_new_path(lab->arena, lab_path(lab, "class"), "");
+	if (rename(lab_path(lab, "secure"), kept) < 0)
+		return err_sys(err, -errno, "%s", kept);
+	output_warn(run, "cannot save the gradebook: %s", err_message(&why));
+	output_warn(run, "the files with the grades and credentials are kept in %s", kept);
+	return 0;
 }

@@ -427,6 +427,12 @@ int http_client_send(struct http_client *client, const struct http_request *requ
 	curl_off_t retry_after_s = 0;
 	long sent_bytes = 0;
 
+	/* A malformed $SSL_CERT_FILE must not disable the system's CAs. */
+	if (code == CURLE_SSL_CACERT_BADFILE && !request->stores.trusted) {
+		lib.curl_easy_setopt(curl, CURLOPT_CAINFO_BLOB, NULL);
+		lib.curl_easy_setopt(curl, CURLOPT_PROXY_CAINFO_BLOB, NULL);
+		code = lib.curl_easy_perform(curl);
+	}
 	lib.curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &retry_after_s);
 	if (retry_after_s > 0)
 		result->retry_after_ms = MIN(retry_after_s, INT32_MAX) * 1000;

@@ -50,8 +50,28 @@ SECURE=state/kavka/labs/lab/secure
 	sed -i s/failed/flailed/ $SECURE/final/hw.json
 	run -1 kavka lab grade hw
 	out_has "hw.json: the grade of ben is invalid"
-	run -1 kavka lab reset
-	[ -f $SECURE/final/hw.json ]
+	run -0 kavka lab reset --quiet
+	[ -f "${output##* }/final/hw.json" ]
+}
+
+@test "grades: reset deletes a lab with a damaged roster, and keeps the files of any grades" {
+	local kept
+
+	class_of ann
+	ham_steps t | assign hw
+	kavka producer ann.t --value ham
+	sheet_is "ann=2" hw
+	echo damaged >>$SECURE/students.properties
+	run -0 kavka lab reset --quiet
+	out_has "expected USER=PASSWORD NAME"
+	kept=${output##* }
+	[ "$(echo "$PWD"/state/kavka/labs/lab/*)" = "$kept" ]
+	[ "$(stat -c %a "$kept")" = 700 ]
+	class_of ben
+	echo damaged >>$SECURE/students.properties
+	run -0 kavka lab reset --quiet
+	out ""
+	[ "$(find "$kept" -name '*.passed' | wc -l)" = 2 ]
 }
 
 @test "grades: a check that could not run freezes nothing, but an expected denial counts" {
@@ -72,15 +92,32 @@ SECURE=state/kavka/labs/lab/secure
 }
 
 @test "grades: --final neither waits for records nor takes a timeout for their end" {
+	local apache="kafka-console-consumer --topic {prefix}t --timeout-ms 1"
+
 	class_of ann ben cat
 	{
 		echo "title: Waits"
 		step "consumer {prefix}t --from-beginning --max-messages 1" "1 line"
-		step "kafka-console-consumer --topic {prefix}t --from-beginning --timeout-ms 1" "1 line"
+		step "$apache --from-beginning" "1 line"
+		step "consume {prefix}t --offset=earliest --timeout-ms 1" "1 line"
+		step "consumer {prefix}t --since 1h --timeout-ms 1" "1 line"
+		step "$apache --partition 0 --offset 0" "1 line"
 	} >hw.txt
-	kavka producer ann.t --value ham
+	kavka producer ann.t --partition 0 --value ham
 	kavka topics create ben.t --wait
-	sheet_is "ann=2! ben=0! cat=0!" hw.txt --final
+	sheet_is "ann=5! ben=0! cat=0!" hw.txt --final
+}
+
+@test "grades: --final lets a consumer that starts at the end wait for a running producer" {
+	class_of ann
+	echo "title: Live" >hw.txt
+	step "consumer {prefix}t --offset end --max-messages 1" "1 line" >>hw.txt
+	kavka topics create ann.t --wait
+	sheet hw.txt --final >result 3>&- &
+	while kill -0 $! 2>/dev/null; do
+		kavka producer ann.t --value ham
+	done
+	[ "$(cat result)" = "ann=1!" ]
 }
 
 @test "grades: a check counts all of a large output, or is not judged" {
@@ -113,16 +150,16 @@ SECURE=state/kavka/labs/lab/secure
 }
 
 @test "grades: the gradebook has a column for each lesson, and reset saves it privately" {
-	local expected='user,name,"ID","one (out of 2)","two (out of 2)"
+	local expected='user,name,"ID","hw2 (out of 2)","hw10 (out of 2)"
 ann,"Ann","1001",2,0
 ben,"Ben","1002",0,2'
 
 	class_of Name,ID Ann,1001 Ben,1002
-	ham_steps a | assign one
-	ham_steps b | assign two
+	ham_steps a | assign hw2
+	ham_steps b | assign hw10
 	kavka producer ann.a --value ham
 	kavka producer ben.b --value ham
-	kavka lab grade one --final
+	kavka lab grade hw2 --final
 	[ "$(kavka lab grade --output gradebook)" = "$expected" ]
 	kavka lab down
 	run -0 --separate-stderr kavka lab reset

@@ -52,7 +52,8 @@ session()
 
 @test "console: random sessions in an 8-bit locale" {
 	localedef -i de_DE -f ISO-8859-1 ./latin1
-	session 5 latin-1 LOCPATH="$PWD" LANG=latin1
+	# glibc's newlocale() leaks its copy of LOCPATH.
+	session 5 latin-1 LOCPATH="$PWD" LANG=latin1 ASAN_OPTIONS="${ASAN_OPTIONS-}:detect_leaks=0"
 }
 
 @test "console: plain records or an unavailable registry cause a warning" {
@@ -85,6 +86,20 @@ session()
 	enter "\\topic $T" 0@0 ' (avro)>'
 	enter '\filter "s":"a"' '' 'filter)>'
 	enter '\tail' '0@0*1 match'
+}
+
+@test "console: a plain format follows to other topics, but does not override their schema" {
+	schemas
+	k topics create "$T-b" "$T-c" --partitions 1 --wait
+	"$KAVKA_BIN" registry register "$T-c-value" a.avsc
+	console --value-format json
+	enter "\\topic $T-b" '' "$P-b (json)>"
+	enter tea 'invalid JSON' '> tea'
+	enter 1 '0@0 1'
+	enter "\\topic $T-c" '' "$P-c (json)>"
+	enter 2 'have a schema' '> 2'
+	pastes "$(printf '%s\n' '\format --value-format json' "\\topic $T" "\\topic $T-c" 3)"$'\n'
+	sees_like '*0@0 3*>'
 }
 
 @test "console: an address is shown, edited and sought" {

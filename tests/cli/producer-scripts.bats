@@ -47,6 +47,11 @@ produce() { kavka producer "$T" "$@"; }
 	out_has "line 2: --key-field: the value has no field 'id'"
 	run -1 produce --key-field id <<<text
 	out_has "invalid JSON"
+	[[ $output != *json-array* ]]
+	run -1 produce --key-field id <<<'[{"id":1}]'
+	out_has "--input json-array"
+	run -1 produce --input json <<<'[{"id":1}]'
+	out_has "--input json-array"
 	run -2 produce --key-field a..b
 	run -2 produce --key-field id -K:
 }
@@ -57,6 +62,7 @@ produce() { kavka producer "$T" "$@"; }
 	printf 'k:a\r\nb\0k:\0k:c' | produce -D '\0' -K:
 	run -0 kavka consumer "$T" --from-beginning -e -q -f '<%s>'
 	out $'<a\r\nb><><c>'
+	produce -D ';' --key-field id <<<'{"id":1};'
 	for wrong in '' '\036' '\x1'; do
 		run -2 produce -D "$wrong"
 	done
@@ -106,6 +112,14 @@ produce() { kavka producer "$T" "$@"; }
 	out_has "--key had no effect"
 	out_has "--partition had no effect"
 	[ "${#lines[@]}" = 2 ]
+}
+
+@test "producer --quiet: hides remarks on CSV, but not a lost row or missing cells" {
+	run -0 produce --quiet --input csv <<<$'ann,1\nbob,2'
+	out_has "warning: line 1 is taken as the header"
+	run -0 produce --quiet --input csv <<<$'a,b\n1\nx,2\na,b\nx,"1,5"'
+	out_has "warning: line 2 has 1 of 2 cells"
+	[ "${#lines[@]}" = 1 ]
 }
 
 @test "producer --dry-run: warns of what the schema refuses, and registers nothing" {
