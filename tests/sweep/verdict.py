@@ -15,6 +15,8 @@ STATUS_MAX = 8
 # Members and texts that differ between any two runs.
 VARYING = (r"\.(time|timestamp|milliseconds|seconds|\w+Ms|requests|coordinator|topicId)$"
            r"|\.(events|freeBytes|usableBytes)\b|quorum.*(Offset|Watermark|lag)")
+# Not compared: the previous offsets of a changed group are omitted where they cannot be read.
+OPTIONAL = r"\.oldOffset"
 MASKS = [
     (r"x\d{5}", "@"),
     (r"127\.0\.0\.1:\d+( via [\d.]+:\d+)?", "ADDRESS"),
@@ -75,7 +77,7 @@ class Outcome:
 
     def members(self, *ignored):
         """Counts each (path, value). A line that is not JSON is one member."""
-        patterns = [re.compile(pattern) for pattern in (VARYING, *ignored) if pattern]
+        patterns = [re.compile(pattern) for pattern in (VARYING, OPTIONAL, *ignored) if pattern]
         return collections.Counter(
             (path, value) for stream in ("out", "err", "effect")
             for path, value in leaves(stream, parse(mask(getattr(self, stream))))
