@@ -159,8 +159,10 @@ int secure_make(struct lab *lab, struct err *err)
 
 void secure_props(const struct lab *lab, struct props *p)
 {
-	props_set(p, "sasl.enabled.mechanisms", SECURE_MECHANISM);
+	props_set(p, "sasl.enabled.mechanisms", SECURE_MECHANISM ",SCRAM-SHA-256");
 	/* Apache Kafka requires a JAAS config, although SCRAM users are in the metadata. */
+	props_set(p, "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config",
+		  SECURE_LOGIN_MODULE " required;");
 	props_set(p, "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config",
 		  SECURE_LOGIN_MODULE " required;");
 	props_set(p, "ssl.keystore.type", "PEM");
