@@ -215,7 +215,7 @@ static bool parse_with_unit(const struct opt *o, const char *text, int64_t *out)
 {
 	if (opt_is_in_ms(o))
 		return duration_parse(text, out, NULL) == 0;
-	return (strcmp(o->arg, "size") == 0 || strcmp(o->arg, "bytes") == 0) &&
+	return word_in("size bytes throttle replicaAlterLogDirsThrottle", o->arg, strlen(o->arg)) &&
 	       size_parse(text, out, NULL) == 0;
 }
 
