@@ -1,6 +1,7 @@
 /* acls: list, add, remove and check access control lists (kafka-acls). */
 #include "cmd/acls/acls_int.h"
 #include "cmd/acls/acls_undo.h"
+#include "cmd/cli/admin/risks.h"
 #include "cmd/cli/connection/connect_zookeeper.h"
 #include "cmd/cli/terminal/confirm.h"
 #include "cmd/cli/kafka_error.h"
@@ -638,6 +639,20 @@ static int add_report(struct acls_command *c, const struct wanted *w, const stru
 	return rc;
 }
 
+static int add_warn_risks(const struct acls_command *c, struct err *err)
+{
+	struct proposal proposal = {.arena = &c->run->arena};
+
+	for (size_t i = 0; i < c->wanted.count; i++) {
+		const struct wanted *w = &c->wanted.items[i];
+
+		for (size_t k = 0; k < w->entry_count; k++)
+			proposal_add(&proposal,
+				     (struct proposed){PROPOSE_ADD_ACL, .acl = &w->entries[k]});
+	}
+	return risks_warn(c->run, c->batch.client, &proposal, err);
+}
+
 /* Every request that was sent is reported, also after a failure. Returns the first error. */
 static int acls_add(void *ctx, struct err *err)
 {
@@ -645,7 +660,7 @@ static int acls_add(void *ctx, struct err *err)
 	const struct wanted_list *wanted = &c->wanted;
 	struct addition *adds = arena_array(&c->run->arena, wanted->count + 1, sizeof(*adds));
 	struct call **described = describe_start_all(c, wanted);
-	int rc = 0;
+	int rc = add_warn_risks(c, err);
 
 	for (size_t i = 0; rc == 0 && i < wanted->count; i++)
 		rc = add_start(c, &wanted->items[i], described[i], &adds[i], err);
@@ -729,6 +744,9 @@ static int remove_take(struct acls_command *c, const struct delete_acls_response
 	}
 	if (rc == 0 && !c->run->is_apache && c->format != OUTPUT_JSON)
 		output_say("Removed %d ACL%s.\n", removed, removed == 1 ? "" : "s");
+	if (rc == 0 && !c->run->is_apache && removed == 0)
+		output_note(c->run, "warning: there is no such ACL to remove; compare its pattern "
+				    "type, operation and host with kavka acls list");
 	return rc;
 }
 

@@ -7,6 +7,7 @@
 #include "cmd/cli/terminal/confirm.h"
 
 #include "client/guard/guard.h"
+#include "cluster/proposal.h"
 #include "output/print.h"
 #include "pattern/filter.h"
 
@@ -96,8 +97,8 @@ static bool apply_may_lose_data(const struct apply *a, const char *pattern)
 		if (!filter_matches(filter, a->spec.topics[i].name))
 			continue;
 		for (size_t k = 0; k < configs->count; k++)
-			may_lose |= guard_config_may_delete(configs->items[k].name,
-							    configs->items[k].value);
+			may_lose |= proposal_config_may_delete(configs->items[k].name,
+							       configs->items[k].value);
 	}
 	filter_free(filter);
 	return may_lose;
@@ -223,6 +224,8 @@ static void apply_propose(struct proposal *proposal, const struct spec_change *c
 	enum config_resource type = CONFIG_RESOURCE_BROKER;
 	struct str name = STR_LIT("");
 
+	if (change->section == SPEC_ACLS && change->action == SPEC_CREATE)
+		proposal_add(proposal, (struct proposed){PROPOSE_ADD_ACL, .acl = change->acl});
 	if (change->section == SPEC_TOPICS && change->action != SPEC_CREATE) {
 		type = CONFIG_RESOURCE_TOPIC;
 		name = change->topic->name;

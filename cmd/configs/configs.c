@@ -8,7 +8,7 @@
 
 #include "base/mem.h"
 #include "client/admin/admin.h"
-#include "client/guard/guard.h"
+#include "cluster/proposal.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -233,7 +233,7 @@ static void configs_said(const struct configs *c, struct str name, const struct 
 static bool changes_may_lose_data(const struct changes *changes)
 {
 	for (const struct change *c = changes->items; c < changes->items + changes->count; c++)
-		if (guard_config_may_delete(c->name, c->is_delete ? STR_NULL : c->value))
+		if (proposal_config_may_delete(c->name, c->is_delete ? STR_NULL : c->value))
 			return true;
 	return false;
 }

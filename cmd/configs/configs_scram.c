@@ -1,5 +1,6 @@
 /* SCRAM credentials of users. The salted password is made here: the password itself never leaves
  * the process, and is in no message. */
+#include "cmd/cli/admin/risks.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
 
@@ -305,6 +306,26 @@ static int scram_send_each(struct configs *c,
 	return rc;
 }
 
+static int scram_warn_risks(struct configs *c, const struct changes *changes, struct err *err)
+{
+	struct proposal proposal = {.arena = c->arena};
+
+	for (size_t i = 0; i < changes->count; i++) {
+		const struct change *change = &changes->items[i];
+		struct proposed proposed = {PROPOSE_SET_CREDENTIAL, .name = change->name,
+					    .owner = c->entities.names[0]};
+		bool is_replaced = false;
+
+		for (size_t k = i + 1; k < changes->count; k++)
+			is_replaced |= str_eq(changes->items[k].name, change->name);
+		if (change->is_delete)
+			proposed.kind = PROPOSE_DELETE_CREDENTIAL;
+		if (!is_replaced)
+			proposal_add(&proposal, proposed);
+	}
+	return risks_warn(c->run, c->client, &proposal, err);
+}
+
 int scram_alter(struct configs *c, const struct changes *changes, struct err *err)
 {
 	struct alter_user_scram_credentials_request *request =
@@ -329,6 +350,8 @@ int scram_alter(struct configs *c, const struct changes *changes, struct err *er
 				c, change, &request->upsertions[request->upsertions_count++], err);
 		}
 	}
+	if (rc == 0)
+		rc = scram_warn_risks(c, changes, err);
 	if (rc < 0)
 		return rc;
 	return c->run->is_apache ? scram_send(c, request, err) : scram_send_each(c, request, err);

@@ -5,7 +5,7 @@
 #include "base/redact.h"
 #include "client/admin/admin_alter.h"
 #include "client/admin/admin_configs.h"
-#include "client/guard/guard.h"
+#include "cluster/proposal.h"
 #include "output/escape.h"
 
 #include <stdlib.h>
@@ -168,7 +168,7 @@ static bool diff_may_delete_records(const struct config_diff *d)
 	struct str before = str_is_null(d->old_value) ? d->inherited : d->old_value;
 	struct str after = str_is_null(d->new_value) ? d->inherited : d->new_value;
 
-	if (!guard_config_may_delete(d->name, after))
+	if (!proposal_config_may_delete(d->name, after))
 		return false;
 	if (str_is_null(before) || str_is_null(after))
 		return true;

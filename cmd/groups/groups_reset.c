@@ -1,6 +1,7 @@
 /* groups --reset-offsets. Each stage handles all groups with the same requests: read the groups,
  * select their partitions, compute the offsets. That is the plan, which a dry run prints and
  * --execute commits. A group that fails is reported and dropped from it. */
+#include "cmd/cli/admin/risks.h"
 #include "cmd/cli/records/zoneless.h"
 #include "cmd/groups/groups_int.h"
 #include "cmd/groups/groups_undo.h"
@@ -767,6 +768,18 @@ static int reset_delete_topics(struct groups *g, const struct reset_plan *plan, 
 	return rc;
 }
 
+static void reset_note_new_groups(const struct groups *g, const struct reset_plan *plan)
+{
+	for (size_t i = 0; i < plan->group_count; i++) {
+		const struct group_view *view = plan->groups[i].view;
+		bool is_new = view->state.len == 0 || str_is(view->state, "Dead");
+
+		if (is_new && plan->groups[i].count > 0 && risks_notes_creation(g->run))
+			output_note(g->run, "group %.*s does not exist: the reset creates it",
+				    STR(view->id));
+	}
+}
+
 /* Apache's tools still reset the groups before the one that ends the plan. A later stage sees only
  * those, so its error takes precedence. */
 static int reset_run(struct groups *g, const struct group_view *views, size_t count,
@@ -780,6 +793,7 @@ static int reset_run(struct groups *g, const struct group_view *views, size_t co
 		return err->code;
 	if (plan->group_count > 0 && groups_undo_read(g, views, count, !g->args->execute, err) < 0)
 		return err->code;
+	reset_note_new_groups(g, plan);
 	if (g->args->execute)
 		has_failed |= reset_commit(g, plan, err) < 0;
 	has_failed |= reset_delete_topics(g, plan, err) < 0;

@@ -1,3 +1,4 @@
+#include "cmd/cli/admin/risks.h"
 #include "cmd/producer/producing.h"
 #include "cmd/producer/report.h"
 
@@ -32,6 +33,15 @@ static enum signals_reaction producing_signalled(void *ctx, int number)
 	return SIGNALS_INTERRUPT;
 }
 
+static bool producing_note_missing(const struct producing *p, const struct metadata_response *m)
+{
+	if (m->topics_count == 0 || m->topics[0].error_code != KERR_UNKNOWN_TOPIC_OR_PARTITION)
+		return false;
+	output_note(p->run, "topic %.*s does not exist: the first record creates it",
+		    STR(p->maker.topic));
+	return true;
+}
+
 /* For somebody who types: is there a broker at all, and which topic shall it be? */
 static int producing_greet(struct producing *p, struct err *err)
 {
@@ -52,12 +62,26 @@ static int producing_greet(struct producing *p, struct err *err)
 	if (rc < 0)
 		return rc;
 	typing_announce(p);
-	p->is_topic_missing = metadata->topics_count > 0 &&
-			      metadata->topics[0].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
-	if (p->is_topic_missing)
-		output_note(p->run, "topic %.*s does not exist: the first record creates it",
-			    STR(p->maker.topic));
+	p->is_topic_missing = producing_note_missing(p, metadata);
 	return 1;
+}
+
+/* The same note without a prompt. Any failure is left for the producer to report. */
+static int producing_check_topic(struct producing *p, struct err *err)
+{
+	if (p->prompts || p->maker.topic.len == 0 || !risks_notes_creation(p->run))
+		return 0;
+
+	struct call call = metadata_call(&p->run->arena, &p->maker.topic, 1);
+
+	call.timeout_ms = PRODUCING_LOOKUP_MS;
+
+	int rc = client_call_all(p->connection.client, &call, 1, err);
+
+	if (rc == 0 && call.rc == 0)
+		producing_note_missing(p, call.response);
+	call_fini(&call);
+	return rc;
 }
 
 /* A bulk load names a missing ACL before it reads anything. */
@@ -96,6 +120,8 @@ static int producing_start(struct producing *p, struct err *err)
 	if (rc <= 0 || p->args->is_dry_run)
 		return rc;
 	rc = producing_check_rights(p, err);
+	if (rc == 0)
+		rc = producing_check_topic(p, err);
 	if (rc == 0)
 		rc = producer_new(&p->producer, p->connection.client, &options, err);
 	if (rc < 0)

@@ -47,6 +47,7 @@ struct producing {
 /* How often delayed records are looked for, and the delay from which its reason is printed. */
 #define PRODUCING_WATCH_MS 500
 #define PRODUCING_DELAY_MS 2000
+#define PRODUCING_LOOKUP_MS 3000 /* for a request that only a note depends on */
 
 /* The connection and the maker are there. Returns the exit code. */
 int producing_run(struct producing *p);

@@ -1,4 +1,5 @@
 /* Voters that come and go: add-controller and remove-controller. */
+#include "cmd/cli/admin/risks.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/quorum/quorum_int.h"
 
@@ -298,6 +299,37 @@ static int voter_advise_unregister(const struct run *run, const struct voter *v,
 		       step, v->id, err_message(&why), v->id);
 }
 
+/* Fails only if it is interrupted. */
+static int voter_warn_risks(struct run *run, struct client *client, const struct voter *v,
+			    struct err *err)
+{
+	struct proposal proposal = {.arena = &run->arena};
+	struct err why = {0};
+
+	proposal_add(&proposal, (struct proposed){PROPOSE_REMOVE_VOTER, .number = v->id});
+	if (risks_warn(run, client, &proposal, &why) != E_INTERRUPTED)
+		return 0;
+	*err = why;
+	return E_INTERRUPTED;
+}
+
+/* A dry run also succeeds without a cluster. */
+static int voter_preview_removal(struct run *run, const struct quorum_args *args,
+				 const struct voter *v, struct err *err)
+{
+	struct connection connection;
+	struct err why = {0};
+	int rc;
+
+	if (connect_admin(&connection, &args->cluster, &why) < 0) {
+		output_note(run, "warning: cannot check for risks: %s", err_message(&why));
+		return 0;
+	}
+	rc = voter_warn_risks(run, connection.client, v, err);
+	connect_close(&connection);
+	return rc;
+}
+
 static int voter_remove(struct run *run, const struct quorum_args *args, const struct voter *v,
 			bool *is_removed, struct err *err)
 {
@@ -311,8 +343,10 @@ static int voter_remove(struct run *run, const struct quorum_args *args, const s
 	request->cluster_id = STR_NULL;
 	request->voter_id = v->id;
 	request->voter_directory_id = v->directory_id;
-	rc = voter_call(run, &args->cluster, connection.client, v, API_REMOVE_RAFT_VOTER, request,
-			err);
+	rc = voter_warn_risks(run, connection.client, v, err);
+	if (rc == 0)
+		rc = voter_call(run, &args->cluster, connection.client, v, API_REMOVE_RAFT_VOTER,
+				request, err);
 	*is_removed = rc == 0;
 	if (args->unregister && *is_removed) {
 		if (argparse_unregister_controller(run, connection.client, &args->cluster, v->id,
@@ -345,6 +379,8 @@ int quorum_remove_run(struct run *run, void *data)
 			     args->directory_id);
 	else if (!args->dry_run)
 		rc = voter_remove(run, args, &voter, &is_removed, &err);
+	else if (!run->is_apache)
+		rc = voter_preview_removal(run, args, &voter, &err);
 	if (rc < 0 && !is_removed)
 		return argparse_failure(run, &err);
 	if (format == OUTPUT_JSON) {

@@ -241,6 +241,23 @@ static void create_take(struct topics *t, const struct create_topics_request *re
 	}
 }
 
+static bool name_is_number(const char *name)
+{
+	return *name && name[strspn(name, "0123456789")] == '\0';
+}
+
+/* `topics create orders 3` creates two topics. */
+static void create_note_number(const struct topics *t)
+{
+	const struct opt_list *names = &t->args->topics;
+
+	for (unsigned i = 1; !t->run->is_apache && i < names->count; i++)
+		if (name_is_number(names->items[i]) && !name_is_number(names->items[i - 1]))
+			output_note(t->run,
+				    "'%s' is taken as a topic name; did you mean --partitions %s?",
+				    names->items[i], names->items[i]);
+}
+
 int topics_create(void *ctx, struct err *err)
 {
 	struct topics *t = ctx;
@@ -258,6 +275,7 @@ int topics_create(void *ctx, struct err *err)
 	int rc = 0;
 
 	create_warn(t);
+	create_note_number(t);
 	if (opt_given(t->run, "replication-factor") &&
 	    (args->replication_factor < 1 || args->replication_factor > INT16_MAX))
 		return err_set(err, E_INVALID,

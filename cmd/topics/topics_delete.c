@@ -1,4 +1,5 @@
 /* topics --delete. */
+#include "cmd/cli/admin/risks.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/terminal/confirm.h"
 #include "cmd/topics/topics_int.h"
@@ -56,6 +57,16 @@ static int delete_ask(struct topics *t, const struct topic_names *names, struct 
 	return err_set(err, E_INTERRUPTED, "nothing was deleted");
 }
 
+static int delete_warn_risks(struct topics *t, const struct topic_names *names, struct err *err)
+{
+	struct proposal proposal = {.arena = t->arena};
+
+	for (size_t i = 0; i < names->count; i++)
+		proposal_add(&proposal, (struct proposed){PROPOSE_DELETE_RECORDS, names->items[i],
+							  ALL_PARTITIONS, .number = -1});
+	return risks_warn(t->run, t->client, &proposal, err);
+}
+
 static int delete_take(struct topics *t, const struct delete_topics_response *response,
 		       struct err *err)
 {
@@ -90,6 +101,8 @@ int topics_delete(void *ctx, struct err *err)
 	bool by_pattern = false;
 	int rc = topics_match(t, &d.names, &by_pattern, err);
 
+	if (rc == 0)
+		rc = delete_warn_risks(t, &d.names, err);
 	if (rc < 0 || d.names.count == 0)
 		return rc;
 	t->matched_count = d.names.count;

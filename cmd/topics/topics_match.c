@@ -5,7 +5,7 @@
 
 #include "base/near.h"
 #include "client/admin/admin.h"
-#include "client/guard/guard.h"
+#include "cluster/proposal.h"
 
 #include <string.h>
 
@@ -37,11 +37,11 @@ static bool match_may_lose_data(const struct topics_args *args)
 		const char *pair = args->configs.items[i], *equals = strchr(pair, '=');
 		struct str name = {pair, strcspn(pair, "= ")};
 
-		may_lose |= equals && guard_config_may_delete(name, str_of(equals + 1));
+		may_lose |= equals && proposal_config_may_delete(name, str_of(equals + 1));
 	}
 	for (unsigned i = 0; i < args->deleted_configs.count; i++)
-		may_lose |=
-			guard_config_may_delete(str_of(args->deleted_configs.items[i]), STR_NULL);
+		may_lose |= proposal_config_may_delete(str_of(args->deleted_configs.items[i]),
+						       STR_NULL);
 	return may_lose;
 }
 

@@ -1,5 +1,5 @@
 /* Applies a proposal to a copy of the state, as the controller would, and compares the two. */
-#include "cluster/proposal.h"
+#include "cluster/proposal_int.h"
 
 #include "output/size_text.h"
 
@@ -7,8 +7,13 @@
 #include <string.h>
 
 static const char *const risk_texts[RISK_COUNT] = {
+	[RISK_QUORUM] = "the quorum would stop, since its majority would need missing voters",
 	[RISK_UNCLEAN] = "an out-of-sync leader may lose committed records",
 	[RISK_UNREAD] = "unread records would be deleted",
+	[RISK_COMPACTION] =
+		"compaction would delete records without a key, and all but the last of each key",
+	[RISK_EXPIRY] = "records that are now kept indefinitely would expire",
+	[RISK_LOCKOUT] = "the current login would stop working",
 	[RISK_OFFLINE] = "partitions would have no leader",
 	[RISK_UNWRITABLE] = "partitions would be under min.insync.replicas and refuse acks=all",
 	[RISK_UNWRITABLE_WHILE_MOVING] =
@@ -22,6 +27,26 @@ static const char *const risk_texts[RISK_COUNT] = {
 	[RISK_RACK] = "partitions would span fewer racks",
 	[RISK_KEYS] = "keys would change partition, which breaks their order",
 	[RISK_UNCHECKED] = "the check for risks is incomplete",
+	[RISK_ACL_NAME] = "an ACL takes a name literally, not as a pattern or a list",
+	[RISK_ACL_PRINCIPAL] = "an ACL would match no user",
+	[RISK_ACL_HOST] = "an ACL would match no client address",
+	[RISK_UNKNOWN_CONFIG] = "brokers ignore a name that is not a broker config",
+	[RISK_NOT_SET] = "there is no override to remove",
+	[RISK_NOT_VOTER] = "there is no such voter",
+	[RISK_MECHANISM] = "this listener does not offer the mechanism",
+};
+
+static const char *const risk_remedies[RISK_COUNT] = {
+	[RISK_QUORUM] = "start or remove those first",
+	[RISK_COMPACTION] = "to keep them, copy the topic first",
+	[RISK_EXPIRY] = "to keep them, set retention.ms and retention.bytes to -1",
+	[RISK_LOCKOUT] = "make sure that another administrator can log in",
+	[RISK_ACL_NAME] = "use one name, a literal '*', or a prefix with the pattern type prefixed",
+	[RISK_ACL_PRINCIPAL] = "write User:NAME or User:*",
+	[RISK_ACL_HOST] = "use an IP address or '*'",
+	[RISK_NOT_SET] = "kavka configs describe --all shows where a value comes from",
+	[RISK_NOT_VOTER] = "see kavka quorum describe --replication",
+	[RISK_MECHANISM] = "choose one that it offers, or add it to sasl.enabled.mechanisms",
 };
 
 struct comparison {
@@ -36,7 +61,18 @@ const char *risks_text(const struct risks *risks, enum risk risk, struct arena *
 {
 	if (risks->of[risk].count == 0)
 		return NULL;
-	return arena_printf(arena, "%s: %s", risk_texts[risk], tally_text(&risks->of[risk], arena));
+
+	const char *cases = tally_text(&risks->of[risk], arena), *remedy = risk_remedies[risk];
+
+	if (remedy)
+		return arena_printf(arena, "%s: %s; %s", risk_texts[risk], cases, remedy);
+	return arena_printf(arena, "%s: %s", risk_texts[risk], cases);
+}
+
+bool risks_is_harm(const struct risks *risks, enum risk risk)
+{
+	/* A missing permission would otherwise cause a question at every change. */
+	return risk < RISK_UNCHECKED || (risk == RISK_UNCHECKED && risks->has_outage);
 }
 
 void proposal_add(struct proposal *p, struct proposed change)
@@ -58,6 +94,14 @@ static void report_partition(struct comparison *c, enum risk risk, const struct 
 			     const struct cluster_partition *p)
 {
 	tally_add(&c->risks->of[risk], c->arena, "%.*s-%d", STR(t->name), p->index);
+}
+
+static bool topic_has_records(const struct cluster_topic *t)
+{
+	for (int32_t i = 0; i < t->partition_count; i++)
+		if (t->partitions[i].end_offset > t->partitions[i].start_offset)
+			return true;
+	return false;
 }
 
 /* ---- Applying -------------------------------------------------------------------------------- */
@@ -101,11 +145,7 @@ static int64_t gcd(int64_t a, int64_t b)
 static void apply_partition_count(struct comparison *c, const struct cluster_topic *t,
 				  int64_t count)
 {
-	bool has_records = false;
-
-	for (int32_t i = 0; i < t->partition_count; i++)
-		has_records |= t->partitions[i].end_offset > t->partitions[i].start_offset;
-	if (has_records && count > t->partition_count)
+	if (topic_has_records(t) && count > t->partition_count)
 		tally_add(&c->risks->of[RISK_KEYS], c->arena, "%" PRId64 "%% of any keys in %.*s",
 			  100 * (count - gcd(count, t->partition_count)) / count, STR(t->name));
 }
@@ -226,6 +266,22 @@ static void compare_availability(struct comparison *c, const struct cluster_topi
 		report_partition(c, RISK_UNWRITABLE, t, p);
 }
 
+static void compare_policy(struct comparison *c, const struct cluster_topic *before,
+			   const struct cluster_topic *after)
+{
+	const char *old = before->configs[TOPIC_CLEANUP_POLICY].value;
+	const char *new = after->configs[TOPIC_CLEANUP_POLICY].value;
+	bool has_limit = retention_limit(after, TOPIC_RETENTION_MS) < INT64_MAX ||
+			 retention_limit(after, TOPIC_RETENTION_BYTES) < INT64_MAX;
+
+	if (!old || !new || !topic_has_records(after))
+		return;
+	if (retention_adds_policy("compact", old, new))
+		tally_add(&c->risks->of[RISK_COMPACTION], c->arena, "%.*s", STR(after->name));
+	if (retention_adds_policy("delete", old, new) && has_limit)
+		tally_add(&c->risks->of[RISK_EXPIRY], c->arena, "%.*s", STR(after->name));
+}
+
 static void compare_topic(struct comparison *c, const struct cluster_topic *before,
 			  const struct cluster_topic *after)
 {
@@ -291,8 +347,10 @@ struct cluster_state proposal_compare(const struct proposal *p, const struct clu
 				apply_to_topic(&c, t, change);
 		}
 	}
-	for (int32_t i = 0; i < after.topic_count; i++)
+	for (int32_t i = 0; i < after.topic_count; i++) {
+		compare_policy(&c, &before->topics[i], &after.topics[i]);
 		compare_topic(&c, &before->topics[i], &after.topics[i]);
+	}
 	compare_disks(&c);
 	return after;
 }

@@ -1,4 +1,5 @@
-/* Predicts what changes would cost in safety, by comparing the state before and after them.
+/* Judges changes before they are made: the risks that commands warn of, and the losses that a
+ * protected cluster asks about.
  *
  *	struct proposal proposal = {.arena = arena};
  *	proposal_add(&proposal, (struct proposed){PROPOSE_REPLICAS, topic, 0, .brokers = ids});
@@ -11,8 +12,11 @@
 
 #include "cluster/state.h"
 #include "cluster/tally.h"
+#include "wire/acl.h"
 
 #define ALL_PARTITIONS (-1)
+
+struct losses;
 
 enum proposed_kind {
 	/* Of topics. */
@@ -24,6 +28,12 @@ enum proposed_kind {
 	PROPOSE_UNCLEAN_ELECTION,
 	PROPOSE_UNREGISTER, /* `brokers` */
 	PROPOSE_STOP,       /* `brokers`; also reports partitions that are unavailable already */
+	/* Of the rest of the cluster. These are judged without the state of its topics. */
+	PROPOSE_OVERRIDE,          /* the config `name` of `owner`, as it is sent */
+	PROPOSE_ADD_ACL,           /* `acl` */
+	PROPOSE_SET_CREDENTIAL,    /* of the user `owner`, for the SCRAM mechanism `name` */
+	PROPOSE_DELETE_CREDENTIAL, /* likewise */
+	PROPOSE_REMOVE_VOTER,      /* with the id `number` */
 };
 
 /* Names and lists are borrowed. */
@@ -33,7 +43,12 @@ struct proposed {
 	int32_t partition; /* or ALL_PARTITIONS; ignored without a topic */
 	struct ids brokers;
 	int64_t number;
-	struct str name, value; /* of a topic config; a null value removes it */
+	struct str name, value; /* of a config; a null value removes it */
+	bool appends;           /* the value to a list */
+	const char *meant;      /* the likely name, if `name` is no config of that resource */
+	enum config_resource owner_type;
+	struct str owner;
+	const struct acl *acl;
 };
 
 struct proposal {
@@ -44,8 +59,12 @@ struct proposal {
 
 /* The worst first. */
 enum risk {
+	RISK_QUORUM,
 	RISK_UNCLEAN,
 	RISK_UNREAD,
+	RISK_COMPACTION,
+	RISK_EXPIRY,
+	RISK_LOCKOUT,
 	RISK_OFFLINE,
 	RISK_UNWRITABLE,
 	RISK_UNWRITABLE_WHILE_MOVING,
@@ -57,6 +76,14 @@ enum risk {
 	RISK_RACK,
 	RISK_KEYS,
 	RISK_UNCHECKED, /* a fact that the check needs is missing */
+	/* The change does no harm, but has no effect either. */
+	RISK_ACL_NAME,
+	RISK_ACL_PRINCIPAL,
+	RISK_ACL_HOST,
+	RISK_UNKNOWN_CONFIG,
+	RISK_NOT_SET,
+	RISK_NOT_VOTER,
+	RISK_MECHANISM,
 	RISK_COUNT,
 };
 
@@ -71,11 +98,21 @@ void proposal_add(struct proposal *p, struct proposed change);
 /* Reads the state and finds all risks. Fails only if it is interrupted, or gets no metadata. */
 MUST_USE int proposal_check(const struct proposal *p, struct client *client, struct risks *out,
 			    struct err *err);
-/* The part of it without I/O: finds all risks but RISK_UNREAD and RISK_UNCHECKED, and returns the
- * state afterwards. */
+/* The part of it without I/O, for changes of topics and partitions only: finds their risks but
+ * RISK_UNREAD and RISK_UNCHECKED, and returns the state afterwards. */
 struct cluster_state proposal_compare(const struct proposal *p, const struct cluster_state *before,
 				      struct risks *out);
 
+/* For `find_losses` in struct guard_ops. Unlike a risk, a loss counts even if nobody would miss the
+ * records, or if the cluster does not reveal enough to rule it out. */
+void proposal_find_losses(struct losses *l, struct client *c, struct call *const *calls,
+			  size_t count, bool may_wait);
+/* Whether this value of a config can make brokers delete records sooner, if its current value is
+ * unknown. A null `value` removes the override. */
+bool proposal_config_may_delete(struct str name, struct str value);
+
+/* Whether the risk is a reason to ask before the change. */
+bool risks_is_harm(const struct risks *risks, enum risk risk);
 /* "partitions would span fewer racks: orders-0, orders-1"; NULL if there is no such risk. */
 const char *risks_text(const struct risks *risks, enum risk risk, struct arena *arena);
 

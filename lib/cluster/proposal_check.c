@@ -2,15 +2,15 @@
  * a shorter retention would start them, and, only if records would be deleted, the groups.
  *
  * The first timeout ends the reading, because every later step would wait for the same broker. */
-#include "cluster/proposal.h"
+#include "cluster/proposal_int.h"
 
 #include "base/clock.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_group.h"
 #include "cluster/hidden.h"
+#include "cluster/quorum.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 struct check {
 	struct arena *arena;
@@ -29,7 +29,7 @@ static unsigned change_needs(const struct proposed *change)
 	case PROPOSE_UNCLEAN_ELECTION: return 0;
 	case PROPOSE_UNREGISTER:
 	case PROPOSE_STOP: return STATE_CONFIGS;
-	case PROPOSE_CONFIG: break;
+	default: assert(change->kind == PROPOSE_CONFIG);
 	}
 	switch (topic_key_of(change->name)) {
 	case TOPIC_MIN_ISR: return STATE_CONFIGS | STATE_PLACEMENT;
@@ -57,15 +57,6 @@ static struct str *proposal_topics(const struct proposal *p, size_t *count)
 }
 
 /* ---- Retention ------------------------------------------------------------------------------- */
-
-/* INT64_MAX if the topic is not known to have that limit. */
-static int64_t retention_limit(const struct cluster_topic *t, enum topic_key key)
-{
-	const char *policy = t->configs[TOPIC_CLEANUP_POLICY].value;
-	int64_t limit = cluster_topic_number(t, key);
-
-	return policy && strstr(policy, "delete") && limit >= 0 ? limit : INT64_MAX;
-}
 
 /* No request finds an offset by size, so this assumes records of equal size. */
 static void retention_apply_bytes(struct cluster_topic *t, int64_t limit_bytes)
@@ -224,16 +215,23 @@ static int check_completeness(struct check *c, bool concerns_all, struct err *er
 	return rc;
 }
 
-int proposal_check(const struct proposal *p, struct client *client, struct risks *out,
-		   struct err *err)
+/* ---- The checks ------------------------------------------------------------------------------ */
+
+static bool bootstraps_from_controllers(struct client *client)
+{
+	return client_config_is_set(client_config_of(client), CC_BOOTSTRAP_CONTROLLERS);
+}
+
+static int check_topics(const struct proposal *p, struct client *client, struct risks *out,
+			struct err *err)
 {
 	struct check c = {p->arena, client, .risks = out};
 	struct metadata_response *metadata;
 	unsigned needs = 0;
 	size_t name_count;
 
-	*out = (struct risks){0};
-	if (p->count == 0)
+	/* Controllers serve no topic metadata. */
+	if (p->count == 0 || bootstraps_from_controllers(client))
 		return 0;
 	for (size_t i = 0; i < p->count; i++) {
 		needs |= change_needs(&p->changes[i]);
@@ -251,4 +249,86 @@ int proposal_check(const struct proposal *p, struct client *client, struct risks
 	if (rc == 0 && (needs & STATE_OFFSETS) && !c.before.has_outage)
 		rc = check_unread(&c, &out->of[RISK_UNREAD], err);
 	return rc < 0 ? rc : check_completeness(&c, !names, err);
+}
+
+/* The remaining voters must commit the removal, and everything after it (KIP-853). */
+static void check_majority(struct check *c, const struct describe_quorum_response_partition_data *q,
+			   int32_t removed_id)
+{
+	struct tally overdue = {0};
+	int32_t left = 0;
+
+	for (int32_t i = 0; i < q->current_voters_count; i++) {
+		const struct describe_quorum_response_replica_state *v = &q->current_voters[i];
+
+		if (v->replica_id == removed_id)
+			continue;
+		left++;
+		if (quorum_voter_is_overdue(q, v))
+			tally_add(&overdue, c->arena, "%d", v->replica_id);
+	}
+	if (left == q->current_voters_count)
+		tally_add(&c->risks->of[RISK_NOT_VOTER], c->arena, "%d", removed_id);
+	else if (left - (int32_t)overdue.count <= left / 2)
+		c->risks->of[RISK_QUORUM] = overdue;
+}
+
+static int check_voter(struct check *c, int32_t removed_id, struct err *err)
+{
+	struct call call = {
+		.target = bootstraps_from_controllers(c->client) ? TO_CONTROLLER : TO_ANY,
+		.api_key = API_DESCRIBE_QUORUM,
+		.request = quorum_request(c->arena),
+		.timeout_ms = PROPOSAL_TIMEOUT_MS,
+	};
+	struct fact fact = {0};
+	int rc = client_call_all(c->client, &call, 1, err);
+	const struct describe_quorum_response *r = rc == 0 ? fact_response(&fact, &call) : NULL;
+
+	if (r && quorum_has_leader(r))
+		check_majority(c, r->topics->partitions, removed_id);
+	else if (r)
+		tally_add(&c->risks->of[RISK_UNCHECKED], c->arena, "the quorum reports no leader");
+	check_fact(c, &fact, true);
+	call_fini(&call);
+	/* The guard may need the metadata to recognize a protected cluster. */
+	if (c->risks->of[RISK_QUORUM].count > 0)
+		rc = client_refresh_wait(c->client, err);
+	return rc;
+}
+
+int proposal_check(const struct proposal *p, struct client *client, struct risks *out,
+		   struct err *err)
+{
+	struct check c = {p->arena, client, .risks = out};
+	struct proposal of_topics = {.arena = p->arena};
+
+	*out = (struct risks){0};
+	for (size_t i = 0; i < p->count; i++)
+		if (p->changes[i].kind < PROPOSE_OVERRIDE)
+			proposal_add(&of_topics, p->changes[i]);
+
+	int rc = check_topics(&of_topics, client, out, err);
+
+	for (size_t i = 0; rc == 0 && i < p->count; i++) {
+		const struct proposed *change = &p->changes[i];
+
+		switch (change->kind) {
+		case PROPOSE_ADD_ACL: proposal_judge_acl(change->acl, p->arena, out); break;
+		case PROPOSE_SET_CREDENTIAL:
+		case PROPOSE_DELETE_CREDENTIAL:
+			rc = proposal_judge_credential(change, client, p->arena, out, err);
+			break;
+		case PROPOSE_REMOVE_VOTER:
+			rc = check_voter(&c, (int32_t)change->number, err);
+			break;
+		default: break;
+		}
+	}
+
+	bool can_describe = !out->has_outage && !bootstraps_from_controllers(client);
+
+	if (rc == 0 && proposal_judge_overrides(p, can_describe ? client : NULL, out, NULL) < 0)
+		rc = err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
+	return rc;
 }

@@ -7,18 +7,6 @@
 /* A voter fetches at least twice a second. */
 #define MISSING_MS 5000
 
-struct describe_quorum_request *quorum_request(struct arena *a)
-{
-	struct describe_quorum_request *request = WIRE_NEW(a, describe_quorum_request);
-
-	request->topics = WIRE_ARRAY(a, describe_quorum_request_topic_data, 1);
-	request->topics_count = 1;
-	request->topics[0].topic_name = STR_LIT("__cluster_metadata");
-	request->topics[0].partitions = WIRE_ARRAY(a, describe_quorum_request_partition_data, 1);
-	request->topics[0].partitions_count = 1;
-	return request;
-}
-
 int quorum_poll(struct poller *p, const struct describe_quorum_response_partition_data **out,
 		struct err *err)
 {
@@ -34,8 +22,7 @@ int quorum_poll(struct poller *p, const struct describe_quorum_response_partitio
 		return poller_is_fatal(err) ? rc : err_add(err, E_AGAIN, "no controller responds");
 	if (r->error_code == KERR_CLUSTER_AUTHORIZATION_FAILED)
 		return poller_denied(p, ACL_CLUSTER, STR_NULL, err);
-	if (r->error_code || r->topics_count != 1 || r->topics->partitions_count != 1 ||
-	    r->topics->partitions->error_code || r->topics->partitions->leader_id < 0)
+	if (!quorum_has_leader(r))
 		return err_set(err, E_AGAIN, "the metadata quorum has no leader");
 	*out = r->topics->partitions;
 	return 0;

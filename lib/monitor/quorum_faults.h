@@ -4,6 +4,7 @@
 #define KAVKA_MONITOR_QUORUM_FAULTS_H
 
 #include "base/arena.h"
+#include "cluster/quorum.h"
 #include "wire/api.h"
 #include "wire/codec.h"
 #include "wire/messages.h"
@@ -13,9 +14,6 @@ struct quorum_fault {
 	const char *text;   /* "voter 2 has not fetched from the leader for 12 s" */
 	const char *remedy; /* what to do about it */
 };
-
-/* Gives a request for the metadata partition, in the arena. */
-struct describe_quorum_request *quorum_request(struct arena *a);
 
 struct poller;
 

@@ -8,13 +8,9 @@
 #include "cluster/proposal.h"
 #include "monitor/quorum_faults.h"
 
-/* The longest that the leader holds a voter's fetch (KafkaRaftClient.MAX_FETCH_WAIT_MS). */
-#define FETCH_WAIT_MS 500
 /* How long and how often one check looks for new fetches of the voters. */
 #define WATCH_MS 5000
 #define WATCH_INTERVAL_MS 100
-/* A healthy voter catches up several times in this period. */
-#define OVERDUE_MS (5 * FETCH_WAIT_MS)
 /* kavka's broker rejects producers with this much space left, or this part of a small disk. */
 #define RESERVE_BYTES (INT64_C(64) << 20)
 #define RESERVE_DIVISOR 20
@@ -24,26 +20,6 @@ struct full_disks {
 	struct tally dirs;
 };
 
-/* By the leader's clock; negative before Kafka 3.3. */
-static int64_t quorum_now_ms(const struct describe_quorum_response_partition_data *q)
-{
-	for (int32_t i = 0; i < q->current_voters_count; i++)
-		if (q->current_voters[i].replica_id == q->leader_id)
-			return q->current_voters[i].last_fetch_timestamp;
-	return -1;
-}
-
-static bool voter_is_current(const struct describe_quorum_response_partition_data *q,
-			     const struct describe_quorum_response_replica_state *voter,
-			     int64_t since_ms)
-{
-	if (voter->replica_id == q->leader_id)
-		return true;
-	if (since_ms < 0)
-		return voter->log_end_offset >= q->high_watermark;
-	return voter->last_caught_up_timestamp > since_ms + FETCH_WAIT_MS;
-}
-
 /* A voter that was stopped a moment ago looks like one between two fetches, so a voter counts only
  * once it has caught up with a fetch that it sent after the check began. The deadline may leave no
  * time for that fetch: unless the voters are overdue, that only sets `is_unconfirmed`. */
@@ -52,7 +28,7 @@ static int check_quorum(struct poller *p, const struct describe_quorum_response_
 			struct err *err)
 {
 	int64_t since_ms = quorum_now_ms(q);
-	int64_t end_ms = MIN(clock_mono_ms() + WATCH_MS, p->deadline_ms - FETCH_WAIT_MS);
+	int64_t end_ms = MIN(clock_mono_ms() + WATCH_MS, p->deadline_ms - QUORUM_FETCH_WAIT_MS);
 
 	for (;;) {
 		int32_t count = q->current_voters_count, majority = count / 2 + 1, left = 0;
@@ -66,9 +42,9 @@ static int check_quorum(struct poller *p, const struct describe_quorum_response_
 			if (ids_have(nodes, v->replica_id))
 				continue;
 			left++;
-			if (voter_is_current(q, v, since_ms))
+			if (quorum_voter_is_current(q, v, since_ms))
 				current++;
-			else if (!voter_is_current(q, v, quorum_now_ms(q) - OVERDUE_MS))
+			else if (quorum_voter_is_overdue(q, v))
 				tally_add(&overdue, &p->arena, "%d", v->replica_id);
 		}
 		if (current >= majority)

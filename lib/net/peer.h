@@ -53,6 +53,8 @@ struct peer_options {
 	int16_t api_versions_version;
 	/* Set once a node has responded to one of the owner's requests. */
 	bool was_answered;
+	/* Set to the mechanisms of the last SaslHandshake response, separated by spaces. */
+	char sasl_offered[256];
 };
 
 /* Each may be NULL. They are called from the loop or from peer_fail(). */

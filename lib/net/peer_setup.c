@@ -9,6 +9,8 @@
 #include "wire/codec.h"
 #include "wire/errors.h"
 
+#include <stdio.h>
+
 /* A broker refuses a re-authentication within a second of the start of the previous one.
  * Source: KafkaChannel.maybeBeginServerReauthentication */
 #define REAUTH_INTERVAL_MS_MIN 1100
@@ -265,23 +267,22 @@ static void setup_token(struct peer *p, struct slice theirs)
 
 static void setup_handshake_done(struct peer *p, const struct sasl_handshake_response *r)
 {
-	const struct peer_options *o = p->options;
+	struct peer_options *o = p->options;
 	struct err err = {0};
-	struct out text;
+	size_t len = 0;
 	int rc;
 
+	for (int32_t i = 0; i < r->mechanisms_count && len < sizeof(o->sasl_offered); i++)
+		len += (size_t)snprintf(o->sasl_offered + len, sizeof(o->sasl_offered) - len,
+					"%s%.*s", i ? " " : "", STR(r->mechanisms[i]));
 	if (r->error_code && r->mechanisms_count == 0) {
 		peer_fail_text(p, E_AUTH, "the broker does not offer SASL on this listener");
 		return;
 	}
 	if (r->error_code) {
-		out_init(&text, ERR_TEXT_MAX);
-		for (int32_t i = 0; i < r->mechanisms_count; i++)
-			out_printf(&text, " %.*s", STR(r->mechanisms[i]));
 		peer_fail_text(p, E_AUTH,
-			       "the broker does not offer SASL mechanism %s (it has:%.*s)",
-			       o->login.mechanism, (int)text.len, (char *)text.data);
-		out_fini(&text);
+			       "the broker does not offer SASL mechanism %s (it has: %s)",
+			       o->login.mechanism, o->sasl_offered);
 		return;
 	}
 	if (p->reauth == PEER_REAUTH_RUNNING)

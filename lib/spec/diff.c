@@ -516,6 +516,18 @@ static bool diff_broker_shows(const struct diff *d, struct str name)
 	return false;
 }
 
+/* The broker's name for a topic config, or NULL. */
+static const char *diff_broker_synonym(const struct diff *d, struct str name)
+{
+	if (!d->options->config_meant || !d->options->config_of_topics)
+		return NULL;
+
+	const char *meant = d->options->config_meant(CONFIG_RESOURCE_BROKER, name);
+	const char *inherited = meant ? d->options->config_of_topics(str_of(meant)) : NULL;
+
+	return inherited && str_is(name, inherited) ? meant : NULL;
+}
+
 /* Apache Kafka accepts any name, and hides the values of passwords and of names that it does not
  * know. Such a config would differ forever, so it is refused, and its value is never printed. */
 static void diff_drop_hidden(struct diff *d, struct spec_change *change)
@@ -534,11 +546,15 @@ static void diff_drop_hidden(struct diff *d, struct spec_change *change)
 		near_init(&near, str_dup(&d->plan->arena, config->name).data);
 		for (size_t k = 0; k < catalog->count; k++)
 			near_offer(&near, catalog->items[k].name.data);
+
+		const char *meant = diff_broker_synonym(d, config->name);
+
+		if (!meant)
+			meant = near.best;
 		PROBLEM(d, config->place,
 			"%.*s is a secret or not a broker config; set secrets with kavka configs%s",
 			STR(config->name),
-			near.best ? arena_printf(&d->plan->arena, " (did you mean %s?)", near.best)
-				  : "");
+			meant ? arena_printf(&d->plan->arena, " (did you mean %s?)", meant) : "");
 	}
 	change->config_count = kept;
 }

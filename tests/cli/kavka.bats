@@ -217,7 +217,7 @@ at_terminal()
 	seq 1 5 | kavka producer --topic "$T"
 	run -0 kavka offsets --topic "$T"
 	out "$T:0:5"
-	run -0 kavka configs --alter --topic "$T" --add-config 'retention.ms=7000000,cleanup.policy=[compact,delete]'
+	run -0 --separate-stderr kavka configs --alter --topic "$T" --add-config 'retention.ms=7000000,cleanup.policy=[compact,delete]'
 	out "Completed updating config for topic $T."
 	# The broker hears of it a moment after the controller has answered.
 	is_described()

@@ -29,8 +29,12 @@ const char *config_meant(enum config_resource resource, struct str name)
 	struct near near;
 	size_t count;
 	const struct config_def *defs = config_defs(resource, &count);
+	const struct config_def *of_topic = config_def_find(CONFIG_RESOURCE_TOPIC, name);
 	char text[128];
 
+	if (resource == CONFIG_RESOURCE_BROKER && of_topic && of_topic->synonyms &&
+	    of_topic->synonyms[0] >= 0)
+		return defs[of_topic->synonyms[0]].name;
 	if (resource == CONFIG_RESOURCE_TOPIC)
 		meant = config_of_topics(name);
 	/* Also try "retention.hours" as a broker config without its "log." prefix. */

@@ -3,14 +3,39 @@
 #include "cmd/cli/output.h"
 #include "cmd/cli/terminal/confirm.h"
 
+#include "base/near.h"
 #include "client/guard/guard.h"
 #include "output/print.h"
+
+#include <unistd.h>
+
+#define TYPO_DISTANCE_MAX 2
+
+/* NULL for a valid name, and for one that resembles none: it may belong to a plugin. */
+static const char *broker_config_meant(struct arena *arena, struct str name)
+{
+	if (config_def_find(CONFIG_RESOURCE_BROKER, name))
+		return NULL;
+
+	const char *meant = config_meant(CONFIG_RESOURCE_BROKER, name);
+
+	if (config_def_find(CONFIG_RESOURCE_TOPIC, name))
+		return meant && config_of_topics(str_of(meant)) ? meant : "to set it on a topic";
+	if (meant && near_distance(str_dup(arena, name).data, meant) <= TYPO_DISTANCE_MAX)
+		return meant;
+	return NULL;
+}
 
 void risks_propose_config(struct proposal *proposal, enum config_resource type, struct str resource,
 			  struct str name, struct str value)
 {
 	struct proposed change = {PROPOSE_CONFIG, resource, .name = name, .value = value};
+	struct proposed override = {PROPOSE_OVERRIDE, .name = name, .value = value,
+				    .owner_type = type, .owner = resource};
 
+	if (type == CONFIG_RESOURCE_BROKER && !str_is_null(value))
+		override.meant = broker_config_meant(proposal->arena, name);
+	proposal_add(proposal, override);
 	if (type == CONFIG_RESOURCE_BROKER && resource.len == 0 && config_of_topics(name)) {
 		change.topic = STR_NULL;
 		change.name = str_of(config_of_topics(name));
@@ -25,9 +50,7 @@ int risks_warn(const struct run *run, struct client *client, const struct propos
 {
 	struct risks risks;
 
-	/* Controllers serve no topic metadata. */
-	if (run->is_apache ||
-	    client_config_is_set(client_config_of(client), CC_BOOTSTRAP_CONTROLLERS))
+	if (run->is_apache)
 		return 0;
 
 	int rc = proposal_check(proposal, client, &risks, err);
@@ -41,12 +64,16 @@ int risks_warn(const struct run *run, struct client *client, const struct propos
 		if (!text)
 			continue;
 
-		/* A missing permission would otherwise cause a question at every change. */
-		bool is_routine = risk == RISK_UNCHECKED && !risks.has_outage;
-		bool will_ask = !is_routine && confirm_is_possible() && guard_add_warning(client);
+		bool will_ask = risks_is_harm(&risks, risk) && confirm_is_possible() &&
+				guard_add_warning(client);
 
 		if (will_ask || !output_is_quiet())
 			print_error("%s: warning: %s\n", run->name, text);
 	}
 	return 0;
+}
+
+bool risks_notes_creation(const struct run *run)
+{
+	return !run->is_apache && !output_is_quiet() && isatty(STDERR_FILENO);
 }

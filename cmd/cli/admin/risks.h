@@ -6,15 +6,18 @@
 
 #include "cluster/proposal.h"
 
-/* Adds a change of a topic's config, or of the brokers' default for one; ignores other resources.
- * A null value removes the config. */
+/* Adds a change of a config, and what it means for topics. A null value removes the config. */
 void risks_propose_config(struct proposal *proposal, enum config_resource type, struct str resource,
 			  struct str name, struct str value);
 
-/* Prints the warnings to stderr. On a terminal, a protected cluster then asks before the first
- * change. Does nothing under Apache's names. Fails only if the change itself would: the cluster is
- * unreachable, the login is refused, or the command is interrupted. */
+/* Prints the warnings to stderr. After one of harm, a protected cluster asks on a terminal before
+ * the first change. Does nothing under Apache's names. Fails only if the change itself would: the
+ * cluster is unreachable, the login is refused, or the command is interrupted. */
 MUST_USE int risks_warn(const struct run *run, struct client *client,
 			const struct proposal *proposal, struct err *err);
+
+/* Whether to note that a topic or group is created implicitly. At a terminal its name may be a
+ * typo, whereas scripts rely on it. */
+bool risks_notes_creation(const struct run *run);
 
 #endif

@@ -8,6 +8,7 @@
 #include "base/say.h"
 #include "client/config/librdkafka.h"
 #include "client/guard/guard.h"
+#include "cluster/proposal.h"
 #include "http/session.h"
 #include "output/print.h"
 
@@ -219,7 +220,12 @@ static int protect_service(const struct http_config *config, const char *change,
 
 void protect_start(const struct run *run)
 {
-	static const struct guard_ops ops = {protect_list, protect_refused, protect_confirm};
+	static const struct guard_ops ops = {
+		.list = protect_list,
+		.refused = protect_refused,
+		.find_losses = proposal_find_losses,
+		.confirm = protect_confirm,
+	};
 
 	protect.run = run;
 	arena_init(&protect.arena);

@@ -42,6 +42,7 @@ function addAcl(done) {
 	openDialog({
 		title: "Add an ACL",
 		button: "Add",
+		warnsAfter: true,
 		fields: [
 			{
 				name: "principal",
@@ -79,6 +80,7 @@ function removeAcl(acl, done) {
 		title: "Remove this ACL?",
 		text: `${principal}: ${permissionType} ${operation} on ${resourceType} ${name}`,
 		button: "Remove",
+		warnsAfter: true,
 		isHarmful: true,
 		order: () => order("remove", acl),
 		done,

@@ -73,7 +73,7 @@ export function values(form) {
  * With `preview(answer)` the button first runs the order's `--dry-run`, shows what that gives, and
  * changes something only when it is pressed again. `check(values, signal)` does the same with
  * commands of its own, and resolves to { node, isRefused }. With `warns`, a second press is needed
- * only if the dry run prints warnings.
+ * only if the dry run prints warnings. `warnsAfter` shows those of a command that has no dry run.
  *
  * `ready` is a promise that `order` depends on. `isService`: the command changes a registry or a
  * Connect cluster. `isSecret`: its line may hold a password, and does not outlive the dialog. */
@@ -149,11 +149,11 @@ export function openDialog({ title, text, fields = [], order, button, done, ...m
 		const wanted = order(filled);
 		const options = { ...wanted.options, "dry-run": true };
 		const answer = await run({ ...wanted, options }, closed.signal);
-		const warnings = answer.error.match(/warning: .*/g);
+		const warnings = warningsOf(answer);
 
 		if (JSON.stringify(values(form)) !== JSON.stringify(filled)) return;
 		if (!warnings) return execute(filled);
-		planned.replaceChildren(...warnings.map((warning) => el("p.note", warning)));
+		planned.replaceChildren(...warnings);
 		isChecked = true;
 		setText(go, `${button} anyway`);
 	}
@@ -171,14 +171,20 @@ export function openDialog({ title, text, fields = [], order, button, done, ...m
 
 	async function execute(filled) {
 		const answer = await (isSecret ? run : shellRun)(order(filled), closed.signal);
+		const warnings = more.warnsAfter && warningsOf(answer);
 
 		dialog.close();
 		done?.(answer, filled);
+		if (warnings) openNotice("Done, with warnings", ...warnings);
 	}
 
 	changed();
 	dialog.showModal();
 	return form;
+}
+
+function warningsOf(answer) {
+	return answer.error.match(/warning: .*/g)?.map((warning) => el("p.note", warning));
 }
 
 function modal(form, closed) {

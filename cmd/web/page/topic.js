@@ -239,6 +239,7 @@ function deleteTopic(topic) {
 		text: "Its records are deleted permanently.",
 		button: "Delete",
 		isHarmful: true,
+		warns: true,
 		order: () => ({ command: "topics delete", options: { topic: exactly(topic) } }),
 		done: () => {
 			location.hash = "#topics";

@@ -2,6 +2,7 @@
 #include "client/client_int.h"
 #include "client/guard/guard_int.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 
 static const struct guard_ops *guard_ops;
@@ -14,6 +15,20 @@ void guard_install(const struct guard_ops *ops)
 static struct protection *guard_list(void)
 {
 	return guard_ops ? guard_ops->list() : NULL;
+}
+
+void losses_add(struct losses *l, const char *fmt, ...)
+{
+	char line[ERR_TEXT_MAX];
+	va_list args;
+
+	if (l->count < LOSSES_SHOWN_MAX) {
+		va_start(args, fmt);
+		vsnprintf(line, sizeof(line), fmt, args);
+		va_end(args);
+		l->lines[l->count] = arena_strdup(&l->arena, line);
+	}
+	l->count++;
 }
 
 /* ---- Which protection applies ---------------------------------------------------------------- */
@@ -139,7 +154,14 @@ static int guard_decide(struct client *c, struct call *calls, size_t count, bool
 	if (!guard_needs_confirmation(c))
 		return 0;
 	arena_init(&losses.arena);
-	losses_find(&losses, c, calls, count, may_wait);
+
+	struct call **suspects = arena_array(&losses.arena, count, sizeof(struct call *));
+	size_t suspect_count = 0;
+
+	for (size_t i = first; i < count; i++)
+		if (effect_of(c, &calls[i]) == EFFECT_LOSS)
+			suspects[suspect_count++] = &calls[i];
+	guard_ops->find_losses(&losses, c, suspects, suspect_count, may_wait);
 	if (losses.count == 0 && c->protection->has_warning) {
 		/* This answer covers neither a later loss nor a later warning. */
 		losses_add(&losses, "make the change despite the warnings above");

@@ -3,7 +3,7 @@
  * A protection has addresses or a cluster id. It applies to a client that has one of the addresses
  * among its bootstrap servers or the advertised brokers, or whose cluster reports the id.
  * effect.def says what each API does to a cluster; the program decides, through `struct guard_ops`,
- * how to refuse and how to ask.
+ * what would be lost, how to refuse and how to ask.
  *
  * A refused call fails with E_AUTH, which is never retried. A consumer whose group.id is marked as
  * a default (client_config_mark_default()) has a private group: it may always join it, and its
@@ -37,11 +37,16 @@ struct losses {
 	size_t count; /* including those beyond the array */
 };
 
+void losses_add(struct losses *l, const char *fmt, ...) PRINTF_LIKE(2, 3);
+
 struct guard_ops {
 	/* All protections; NULL: none. Not called for requests that only read. Any thread. */
 	struct protection *(*list)(void);
 	/* A read-only cluster has refused a change, which `err` describes. Need not return. */
 	void (*refused)(const struct err *err);
+	/* Adds what these calls would delete or move. Reads the cluster only if `may_wait`. */
+	void (*find_losses)(struct losses *l, struct client *c, struct call *const *calls,
+			    size_t count, bool may_wait);
 	/* Returns only if the user has agreed. */
 	void (*confirm)(const struct protection *p, const struct losses *losses);
 };
@@ -65,9 +70,5 @@ MUST_USE int guard_check(struct client *c, struct call *calls, size_t count, str
 /* For requests that are not known yet. `change` completes "refused to ...". If `is_loss`, it also
  * needs a confirmation. */
 MUST_USE int guard_announce(struct client *c, const char *change, bool is_loss, struct err *err);
-
-/* Whether this value of a config can make brokers delete records sooner, if its current value is
- * unknown. A null `value` removes the override. */
-bool guard_config_may_delete(struct str name, struct str value);
 
 #endif

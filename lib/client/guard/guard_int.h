@@ -1,5 +1,5 @@
 /* Inside the guard: guard.c (the decision), guard_match.c (which cluster it is), effect.c (what a
- * call does), losses.c (what it would delete or move), retention.c (the same for configs). */
+ * call does). */
 #ifndef KAVKA_CLIENT_GUARD_GUARD_INT_H
 #define KAVKA_CLIENT_GUARD_GUARD_INT_H
 
@@ -8,7 +8,7 @@
 enum effect {
 	EFFECT_NONE,
 	EFFECT_CHANGE,
-	EFFECT_LOSS, /* a change that may delete data or move offsets: see losses_find() */
+	EFFECT_LOSS, /* a change that may delete data or move offsets */
 };
 
 /* guard.c */
@@ -32,15 +32,5 @@ bool guard_matches(struct client *c, const struct protection *p);
 /* effect.c */
 bool effect_group_is_private(const struct client_config *cfg);
 enum effect effect_of(struct client *c, const struct call *call);
-
-/* losses.c */
-void losses_add(struct losses *l, const char *fmt, ...) PRINTF_LIKE(2, 3);
-/* Adds the losses of the calls with EFFECT_LOSS. */
-void losses_find(struct losses *l, struct client *c, struct call *calls, size_t count,
-		 bool may_wait);
-
-/* retention.c: the same for those that alter configs. */
-void retention_find_losses(struct losses *l, struct client *c, const struct call *calls,
-			   size_t count, bool may_wait);
 
 #endif

@@ -1,116 +1,71 @@
 /* What calls would delete or move, in words that complete "This will ...". */
-#include "client/guard/guard_int.h"
+#include "cluster/proposal_int.h"
 
-#include "base/mem.h"
 #include "client/admin/admin.h"
+#include "client/guard/guard.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-
-void losses_add(struct losses *l, const char *fmt, ...)
-{
-	char line[ERR_TEXT_MAX];
-	va_list args;
-
-	if (l->count < LOSSES_SHOWN_MAX) {
-		va_start(args, fmt);
-		vsnprintf(line, sizeof(line), fmt, args);
-		va_end(args);
-		l->lines[l->count] = arena_strdup(&l->arena, line);
-	}
-	l->count++;
-}
 
 /* ---- Topics ---------------------------------------------------------------------------------- */
 
-struct doomed_topic {
-	struct str name;
-	size_t first, count; /* of its partitions, among those of all topics */
-};
-
-static const struct metadata_response_topic *topic_find(const struct metadata_response *m,
-							struct str name, struct uuid id)
+static struct str topic_name_of(const struct metadata_response *m, struct uuid id)
 {
 	for (int32_t i = 0; i < m->topics_count; i++)
-		if (str_is_null(name) ? uuid_eq(m->topics[i].topic_id, id)
-				      : str_eq(m->topics[i].name, name))
-			return &m->topics[i];
-	return NULL;
+		if (uuid_eq(m->topics[i].topic_id, id))
+			return m->topics[i].name;
+	return STR_LIT("(by id)");
 }
 
-/* `bounds` is as admin_log_bounds() gives it; NULL: unknown. Offsets overstate the number of
- * records after compaction and transactions. */
-static void losses_add_topic(struct losses *l, const struct doomed_topic *t,
-			     const struct position *bounds, size_t partition_count)
+/* `t` is NULL if it is unknown. Offsets overstate the number of records after compaction and
+ * transactions. */
+static void losses_add_topic(struct losses *l, struct str name, const struct cluster_topic *t)
 {
-	bool is_known = bounds && t->count > 0;
+	bool is_known = t != NULL;
 	int64_t count = 0;
 
-	for (size_t i = t->first; is_known && i < t->first + t->count; i++) {
-		is_known = bounds[i].offset >= 0 && bounds[partition_count + i].offset >= 0;
-		count += bounds[partition_count + i].offset - bounds[i].offset;
+	for (int32_t i = 0; is_known && i < t->partition_count; i++) {
+		is_known = t->partitions[i].end_offset >= 0;
+		count += t->partitions[i].end_offset - t->partitions[i].start_offset;
 	}
 	if (!is_known)
-		losses_add(l, "delete topic %.*s with all its records", STR(t->name));
+		losses_add(l, "delete topic %.*s with all its records", STR(name));
 	else if (count == 0)
-		losses_add(l, "delete topic %.*s, which is empty", STR(t->name));
+		losses_add(l, "delete topic %.*s, which is empty", STR(name));
 	else
-		losses_add(l, "delete topic %.*s with up to %" PRId64 " record%s", STR(t->name),
-			   count, count == 1 ? "" : "s");
-}
-
-/* NULL if it fails. An offline partition delays the prompt by a few seconds only. */
-static struct position *bounds_read(struct client *c, struct arena *a, const struct position *parts,
-				    size_t count)
-{
-	struct position *bounds = admin_log_bounds(a, parts, count);
-	struct admin_batch batch;
-	struct err ignored = {0};
-	int rc;
-
-	admin_batch_init(&batch, c, true);
-	rc = admin_batch_offsets(&batch, bounds, 2 * count, false, NULL, &ignored);
-	admin_batch_fini(&batch);
-	return rc < 0 ? NULL : bounds;
+		losses_add(l, "delete topic %.*s with up to %" PRId64 " record%s", STR(name), count,
+			   count == 1 ? "" : "s");
 }
 
 static void losses_of_topics(struct losses *l, struct client *c,
 			     const struct delete_topics_request *r, bool may_wait)
 {
-	size_t count = (size_t)r->topics_count + (size_t)r->topic_names_count;
-	size_t shown = MIN(count, (size_t)LOSSES_SHOWN_MAX), part_count = 0, part_cap = 0;
+	size_t state_count = (size_t)r->topics_count;
+	size_t count = state_count + (size_t)r->topic_names_count;
+	size_t shown = MIN(count, (size_t)LOSSES_SHOWN_MAX);
 	struct metadata_response none = {0}, *metadata = &none;
-	struct doomed_topic topics[LOSSES_SHOWN_MAX];
-	struct position *parts = NULL, *bounds = NULL;
+	struct str names[LOSSES_SHOWN_MAX];
 	struct err ignored = {0};
+	bool has_ids = false;
 
-	if (may_wait && admin_metadata(c, NULL, 0, &l->arena, &metadata, &ignored) < 0)
-		metadata = &none;
 	for (size_t i = 0; i < shown; i++) {
-		bool is_state = i < (size_t)r->topics_count;
-		struct str name =
-			is_state ? r->topics[i].name : r->topic_names[i - (size_t)r->topics_count];
-		struct uuid id = is_state ? r->topics[i].topic_id : (struct uuid){0};
-		const struct metadata_response_topic *t = topic_find(metadata, name, id);
-
-		if (str_is_null(name))
-			name = t ? t->name : STR_LIT("(by id)");
-		topics[i] = (struct doomed_topic){name, part_count,
-						  t ? (size_t)t->partitions_count : 0};
-		for (size_t k = 0; k < topics[i].count; k++) {
-			parts = grow_array(parts, part_count, &part_cap, sizeof(*parts));
-			parts[part_count++] = (struct position){
-				.topic = name, .partition = t->partitions[k].partition_index};
-		}
+		names[i] = i < state_count ? r->topics[i].name : r->topic_names[i - state_count];
+		has_ids |= str_is_null(names[i]);
 	}
-	if (part_count > 0)
-		bounds = bounds_read(c, &l->arena, parts, part_count);
-	for (size_t i = 0; i < shown; i++)
-		losses_add_topic(l, &topics[i], bounds, part_count);
+	if (may_wait && admin_metadata(c, has_ids ? NULL : names, has_ids ? 0 : shown, &l->arena,
+				       &metadata, &ignored) < 0)
+		metadata = &none;
+
+	struct cluster_state state = cluster_state_of(&l->arena, metadata);
+	bool is_read = state.topic_count > 0 &&
+		       cluster_state_read(&state, c, STATE_OFFSETS, &ignored) == 0;
+
+	for (size_t i = 0; i < shown; i++) {
+		if (i < state_count && str_is_null(names[i]))
+			names[i] = topic_name_of(metadata, r->topics[i].topic_id);
+		losses_add_topic(l, names[i],
+				 is_read ? cluster_state_topic(&state, names[i]) : NULL);
+	}
 	l->count += count - shown;
-	free(parts);
 }
 
 static void losses_of_records(struct losses *l, const struct delete_records_request *r)
@@ -183,6 +138,53 @@ static void losses_of_share_offsets(struct losses *l,
 			   STR(r->topics[i].topic_name));
 }
 
+/* ---- Configs --------------------------------------------------------------------------------- */
+
+static void propose_incremental(struct proposal *p,
+				const struct incremental_alter_configs_request *r)
+{
+	for (int32_t i = 0; i < r->resources_count; i++) {
+		const struct incremental_alter_configs_request_alter_configs_resource *res =
+			&r->resources[i];
+
+		for (int32_t k = 0; k < res->configs_count; k++) {
+			enum config_op op = (enum config_op)res->configs[k].config_operation;
+			const struct proposed change = {
+				.kind = PROPOSE_OVERRIDE,
+				.name = res->configs[k].name,
+				.value = op == CONFIG_DELETE ? STR_NULL : res->configs[k].value,
+				.appends = op == CONFIG_APPEND,
+				.owner_type = (enum config_resource)res->resource_type,
+				.owner = res->resource_name,
+			};
+
+			if (op != CONFIG_SUBTRACT)
+				proposal_add(p, change);
+		}
+	}
+}
+
+/* AlterConfigs deletes the overrides that it does not name. */
+static void propose_replacing(struct proposal *p, const struct alter_configs_request *r)
+{
+	for (int32_t i = 0; i < r->resources_count; i++) {
+		const struct alter_configs_request_resource *res = &r->resources[i];
+		struct proposed change = {
+			.kind = PROPOSE_OVERRIDE,
+			.owner_type = (enum config_resource)res->resource_type,
+			.owner = res->resource_name,
+		};
+		size_t first = p->count;
+
+		for (int32_t k = 0; k < res->configs_count; k++) {
+			change.name = res->configs[k].name;
+			change.value = res->configs[k].value;
+			proposal_add(p, change);
+		}
+		proposal_add_unset_retention(p, first, change.owner_type, change.owner);
+	}
+}
+
 /* ---- Others ---------------------------------------------------------------------------------- */
 
 static void losses_of_markers(struct losses *l, const struct write_txn_markers_request *r)
@@ -227,17 +229,22 @@ static void losses_of_call(struct losses *l, struct client *c, struct call *call
 		break;
 	case API_ALTER_REPLICA_LOG_DIRS: losses_add(l, "discard the lost offsets for good"); break;
 	case API_UPDATE_FEATURES: losses_add(l, "downgrade a feature, losing metadata"); break;
-	case API_ALTER_CONFIGS:
-	case API_INCREMENTAL_ALTER_CONFIGS: break; /* retention.c */
 	default: losses_add(l, "send %s, which may delete data or move offsets", api->name); break;
 	}
 }
 
-void losses_find(struct losses *l, struct client *c, struct call *calls, size_t count,
-		 bool may_wait)
+void proposal_find_losses(struct losses *l, struct client *c, struct call *const *calls,
+			  size_t count, bool may_wait)
 {
-	for (size_t i = 0; i < count; i++)
-		if (effect_of(c, &calls[i]) == EFFECT_LOSS)
-			losses_of_call(l, c, &calls[i], may_wait);
-	retention_find_losses(l, c, calls, count, may_wait);
+	struct proposal configs = {.arena = &l->arena};
+
+	for (size_t i = 0; i < count; i++) {
+		if (calls[i]->api_key == API_INCREMENTAL_ALTER_CONFIGS)
+			propose_incremental(&configs, calls[i]->request);
+		else if (calls[i]->api_key == API_ALTER_CONFIGS)
+			propose_replacing(&configs, calls[i]->request);
+		else
+			losses_of_call(l, c, calls[i], may_wait);
+	}
+	proposal_judge_overrides(&configs, may_wait ? c : NULL, NULL, l);
 }

@@ -1,0 +1,35 @@
+/* Inside the judge of changes:
+ *
+ *	proposal.c		the state of topics before and after, without I/O
+ *	proposal_check.c	reads that state, and the groups and the quorum
+ *	proposal_configs.c	which configs delete records, and overrides that change nothing
+ *	proposal_access.c	ACLs and credentials
+ *	proposal_calls.c	the changes in requests, for protected clusters */
+#ifndef KAVKA_CLUSTER_PROPOSAL_INT_H
+#define KAVKA_CLUSTER_PROPOSAL_INT_H
+
+#include "cluster/proposal.h"
+
+/* For a request that only a warning depends on. */
+#define PROPOSAL_TIMEOUT_MS 5000
+
+/* proposal_configs.c */
+/* INT64_MAX if the topic is not known to have that limit. */
+int64_t retention_limit(const struct cluster_topic *t, enum topic_key key);
+/* Whether a cleanup.policy gains `policy`. `before` is NULL if it is unknown. */
+bool retention_adds_policy(const char *policy, const char *before, const char *after);
+/* Adds the removal of each retention config that the changes from `first` on do not name. */
+void proposal_add_unset_retention(struct proposal *p, size_t first, enum config_resource type,
+				  struct str owner);
+/* Judges each PROPOSE_OVERRIDE, for whichever of `risks` and `losses` is not NULL. Without a client
+ * the current values are unknown. 0 or E_INTERRUPTED. */
+int proposal_judge_overrides(const struct proposal *p, struct client *client, struct risks *risks,
+			     struct losses *losses);
+
+/* proposal_access.c */
+void proposal_judge_acl(const struct acl *acl, struct arena *arena, struct risks *out);
+/* Fails if it gets no metadata. */
+MUST_USE int proposal_judge_credential(const struct proposed *change, struct client *client,
+				       struct arena *arena, struct risks *out, struct err *err);
+
+#endif

@@ -1,0 +1,151 @@
+#!/usr/bin/env bats
+# Warnings of harm and of changes without effect, and notes of likely typos, in a secure lab.
+# bats file_tags=slow
+
+load common
+
+setup_file()
+{
+	use_tools
+	[ "$TOOLS" = kavka ] || return 0
+	export XDG_STATE_HOME=$BATS_FILE_TMPDIR/state XDG_CONFIG_HOME=$BATS_FILE_TMPDIR/config
+	export BATS_NO_PARALLELIZE_WITHIN_FILE=true
+	unset KAVKA_BOOTSTRAP_SERVERS KAVKA_PROFILE
+	lab_up 1 --secure
+}
+
+teardown_file()
+{
+	[ "$TOOLS" != kavka ] || kavka lab reset --quiet || true
+}
+
+setup()
+{
+	improvement
+	fresh_name
+}
+
+kavka()
+{
+	timeout 100 "$KAVKA_BIN" "$@" 3>&-
+}
+
+lab_up()
+{
+	kavka lab up "$@" --port 0 --direct --config kavka.shards=1
+}
+
+# says TEXT ARGS...: the command succeeds, with TEXT on stderr.
+says()
+{
+	kavka "${@:2}" 2>said && cat said && grep -qF -- "$1" said
+}
+
+is_silent()
+{
+	kavka "$@" 2>said && cat said && [ ! -s said ]
+}
+
+# terminal LINE: answers no to any question.
+terminal()
+{
+	run timeout 100 script -qec "'$KAVKA_BIN' $1" /dev/null <<<n
+}
+
+@test "findings: deleting a topic warns of unread records only" {
+	kavka topics create "$T" -p 1 --wait
+	seq 10 | kavka producer "$T"
+	kavka groups reset "$T" -t "$T" --to-latest --execute
+	wait_for 60 is_silent topics delete "$T" --dry-run
+	kavka groups reset "$T" -t "$T" --to-offset 4 --execute
+	says "about 6 in $T for group $T" topics delete "$T" --dry-run
+	says "about 6 in $T for group $T" topics delete "$T"
+}
+
+@test "findings: a cleanup.policy warns only if it can delete records" {
+	kavka topics create "$T" --wait
+	kavka topics create "$T-table" --config cleanup.policy=compact --wait
+	is_silent configs set "$T" cleanup.policy=compact --dry-run
+	kavka producer "$T" --value v
+	kavka producer "$T-table" --key k --value v
+	says "compaction would delete" configs set "$T" cleanup.policy=compact --dry-run
+	says "would expire: $T-table" configs unset "$T-table" cleanup.policy --dry-run
+	is_silent configs set "$T-table" cleanup.policy=delete retention.ms=-1 --dry-run
+	run -8 kavka apply - --dry-run \
+		<<<"{version: 1, topics: [{name: $T, config: {cleanup.policy: compact}}]}"
+	out_has "compaction would delete"
+}
+
+@test "findings: configs that change nothing" {
+	local brokers=(configs alter --broker-defaults --dry-run --add-config)
+
+	kavka topics create "$T" --config segment.ms=1h --wait
+	says "no override to remove: flush.ms of topic $T;" configs unset "$T" flush.ms segment.ms
+	says "did you mean log.retention.ms?" "${brokers[@]}" retention.ms=-1
+	says "did you mean log.roll.ms?" "${brokers[@]}" segment.ms=1000000
+	says "did you mean log.retention.ms?" "${brokers[@]}" log.retenton.ms=-1
+	is_silent "${brokers[@]}" log.retention.ms=-1,acme.log.retention.ms=1,min.insync.replicas=1
+	is_silent configs alter --broker 1 --add-config leader.replication.throttled.rate=1000000
+	wait_for 60 is_silent configs alter --broker 1 --dry-run \
+		--delete-config leader.replication.throttled.rate
+	run ! kavka apply - <<<"{version: 1, brokers: [{id: 1, config: {segment.ms: 1000000}}]}"
+	out_has "did you mean log.roll.ms?"
+}
+
+@test "findings: ACLs that match nothing" {
+	local deny=(--operation Read --operation Describe --deny-principal)
+
+	says "list: 'pay.*';" acls add 'pay.*' "${deny[@]}" User:eve
+	says "list: '*';" acls add '*' --resource-pattern-type prefixed "${deny[@]}" User:eve
+	says "no user: 'user:eve'" acls add pay "${deny[@]}" user:eve
+	says "address: 'localhost'" acls add pay "${deny[@]}" User:eve --deny-host localhost
+	is_silent acls add '*' --group 'a b' "${deny[@]}" Group:ops --deny-host 127.0.0.1
+	is_silent acls add pay "${deny[@]}" 'User:*'
+	is_silent acls remove 'pay.*' --force
+	says "no such ACL" acls remove 'pay.*' --force
+}
+
+@test "findings: likely typos get a note" {
+	says "did you mean --partitions 3?" topics create "$T" 3 --dry-run
+	is_silent topics create 2 3 --dry-run
+	for line in "producer $T --value v" "groups reset $T -t $T --to-earliest --execute"; do
+		terminal "$line"
+		out_has "$T does not exist"
+		terminal "$line"
+		[[ $output != *"does not exist"* ]]
+	done
+	is_silent producer "$T-script" --value v
+	kavka reassign --balance --topic "$T" --throttle 50MB --dry-run
+}
+
+@test "findings: a protected profile asks about harm only, and only at a terminal" {
+	is_silent users create carol --password-file - <<<secret
+	kavka profile set lab protect=confirm
+	terminal "acls add 'x.*' --deny-principal User:eve"
+	expect 0
+	terminal "users delete admin"
+	expect 4
+	out_has "the current login would stop working"
+	is_silent users delete alice
+	says "the current login would stop working" users delete admin
+}
+
+@test "findings: a mechanism that the listener does not offer" {
+	kavka profile remove lab
+	kavka lab reset --quiet
+	lab_up 1 --secure --config sasl.enabled.mechanisms=SCRAM-SHA-512
+	says "SCRAM-SHA-256 (it has SCRAM-SHA-512)" users create carol --password-file - <<<secret
+}
+
+@test "findings: removing a voter that the majority needs" {
+	local remove=(quorum remove-controller --dry-run -d 5ZB5ZzOWQYOLrQnXxSPU4w -i)
+
+	kavka lab reset --quiet
+	lab_up 3
+	wait_for 60 is_silent "${remove[@]}" 2
+	wait_for 60 says "no such voter: 9" "${remove[@]}" 9
+	kavka lab stop 3
+	wait_for 60 says "would need missing voters: 3" "${remove[@]}" 2
+	wait_for 60 is_silent "${remove[@]}" 3
+	says "incomplete" "${remove[@]}" 2 -b 127.0.0.1:1
+}
