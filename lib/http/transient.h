@@ -5,7 +5,7 @@
 
 #include "http/client.h"
 
-/* The server declined to process the request for now, so any request may be repeated. */
+/* The server has temporarily declined to process the request, so any request may be repeated. */
 static inline bool http_status_is_deferral(long status)
 {
 	return status == 408 || status == 429 || status == 503;
