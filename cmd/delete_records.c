@@ -212,8 +212,7 @@ static int before_parse(const struct run *run, const char *text, struct place *o
 	*out = (struct place){PLACE_OFFSET, strtoll(text, &end, 10)};
 	if (run->command == &cmd_delete_records && end != text && *end == '\0') {
 		if (out->value == TO_HIGH_WATERMARK)
-			print_error("%s: warning: --before -1 is latest: it deletes all records\n",
-				    run->name);
+			output_warn(run, "--before -1 is latest: it deletes all records");
 		return 0;
 	}
 	/* Minutes would delete far more than months, or than a million offsets. */

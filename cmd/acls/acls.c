@@ -476,7 +476,7 @@ static void note_applying(struct acls_command *c, const struct acl *resource, st
 	size_t count = 0;
 
 	if (acls_describe_await(c, call, &all, &err) < 0)
-		output_note(c->run, "warning: cannot look for prefixed and wildcard ACLs: %s",
+		output_warn(c->run, "cannot look for prefixed and wildcard ACLs: %s",
 			    err_message(&err));
 	for (size_t i = 0; i < all.count; i++) {
 		struct str principal = all.items[i].principal;
@@ -514,7 +514,7 @@ static int acls_list(void *ctx, struct err *err)
 		if (c->run->is_apache)
 			rc = acls_principal(principals->items[i], &names[i], err);
 		else if (acls_principal(principals->items[i], &names[i], NULL) < 0)
-			output_note(c->run, "warning: principal '%s' lacks a type such as User:",
+			output_warn(c->run, "principal '%s' lacks a type such as User:",
 				    principals->items[i]);
 	}
 	if (rc == 0 && wanted->count == 0)
@@ -745,7 +745,7 @@ static int remove_take(struct acls_command *c, const struct delete_acls_response
 	if (rc == 0 && !c->run->is_apache && c->format != OUTPUT_JSON)
 		output_say("Removed %d ACL%s.\n", removed, removed == 1 ? "" : "s");
 	if (rc == 0 && !c->run->is_apache && removed == 0)
-		output_note(c->run, "warning: there is no such ACL to remove; compare its pattern "
+		output_warn(c->run, "there is no such ACL to remove; compare its pattern "
 				    "type, operation and host with kavka acls list");
 	return rc;
 }

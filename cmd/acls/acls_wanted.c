@@ -162,8 +162,7 @@ static int add_entries(struct run *run, struct wanted *w, uint32_t operations,
 		 * still be removed. */
 		if (should_warn &&
 		    strchr(principal.data, ':') == &principal.data[principal.len - 1])
-			output_note(run, "warning: the principal '%.*s' has no name",
-				    STR(principal));
+			output_warn(run, "the principal '%.*s' has no name", STR(principal));
 		for (int operation = ACL_ALL; operation < ACL_OPERATION_COUNT; operation++)
 			for (unsigned h = 0; operations & 1u << operation && h < hosts.count; h++) {
 				struct acl *acl = &all[w->entry_count++];
@@ -251,11 +250,11 @@ static void warn_ignored(const struct run *run, const struct acls_args *args, in
 	if (run->is_apache || verb_is(run, "list"))
 		return;
 	if (args->allow_hosts.count > 0 && args->allow_principals.count == 0)
-		output_note(run, "warning: --allow-host is ignored without --allow-principal");
+		output_warn(run, "--allow-host is ignored without --allow-principal");
 	if (args->deny_hosts.count > 0 && args->deny_principals.count == 0)
-		output_note(run, "warning: --deny-host is ignored without --deny-principal");
+		output_warn(run, "--deny-host is ignored without --deny-principal");
 	if (args->of_cluster && pattern != ACL_LITERAL && !args->producer)
-		output_note(run, "warning: --cluster is ignored for a non-literal pattern type");
+		output_warn(run, "--cluster is ignored for a non-literal pattern type");
 }
 
 int acls_wanted(struct run *run, const struct acls_args *args, struct wanted_list *out,

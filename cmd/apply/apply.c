@@ -121,7 +121,7 @@ static void apply_warn_literal(const struct apply *a, const char *pattern,
 	const char *warning = filter_literal_warning(arena, pattern, used, names, count);
 
 	if (warning)
-		print_error("%s: warning: %s\n", a->run->name, warning);
+		output_warn(a->run, "%s", warning);
 	free(names);
 	filter_free(used);
 }

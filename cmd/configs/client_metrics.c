@@ -192,7 +192,7 @@ static int subscription_warn_missing(struct configs *c, struct str name, struct 
 	for (size_t i = 0; i < count; i++)
 		if (str_eq(names[i], name))
 			return 0;
-	output_note(c->run, "warning: subscription '%.*s' does not exist", STR(name));
+	output_warn(c->run, "subscription '%.*s' does not exist", STR(name));
 	return 0;
 }
 

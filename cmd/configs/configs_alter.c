@@ -133,8 +133,8 @@ static void alter_warn_storage(const struct alteration *a)
 
 		if (!str_is_null(a->operations[i].value) && a->operations[i].value.len > 0 &&
 		    alter_is_storage_key(name))
-			output_note(a->c->run,
-				    "warning: %s does not take effect: set it in the broker's file "
+			output_warn(a->c->run,
+				    "%s does not take effect: set it in the broker's file "
 				    "and restart",
 				    name);
 	}

@@ -169,6 +169,6 @@ int configs_changes(struct run *run, const struct configs_args *args, struct cha
 		return rc;
 	if (run->is_apache)
 		return args->add_config ? err_set(err, E_INVALID, "%s", BAD_PAIR) : 0;
-	output_note(run, "warning: the list of configs is empty; nothing changes");
+	output_warn(run, "the list of configs is empty; nothing changes");
 	return 0;
 }

@@ -297,7 +297,7 @@ int entities_read(const struct run *run, const struct configs_args *args, struct
 		return err_set(err, E_INVALID, "only one entity name can be given for each type");
 	/* The protocol names the default entity "", but so does an unset variable. */
 	if (!run->is_apache && verb_is(run, "alter unset") && entities_have_empty_name(args))
-		output_note(run, "warning: an empty name alters the default of all entities");
+		output_warn(run, "an empty name alters the default of all entities");
 	rc = entities_check_names(out, err);
 	return rc < 0 ? rc : entities_check_action(run, args, out, err);
 }

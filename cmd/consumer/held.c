@@ -13,15 +13,17 @@ static void held_report(struct consuming *k, const struct position *held, size_t
 	size_t named_count = MIN(count, (size_t)OPEN_TXN_LABELS_MAX);
 
 	for (const struct position *p = held; p < held + named_count; p++)
-		print_error("%s: warning: %.*s-%d has an open transaction at offset %" PRId64
-			    "%s, which hides the records from there on\n",
-			    k->run->name, STR(p->topic), p->partition, p->offset,
+		output_warn(k->run,
+			    "%.*s-%d has an open transaction at offset %" PRId64
+			    "%s, which hides the records from there on",
+			    STR(p->topic), p->partition, p->offset,
 			    open_txn_label(k->connection.client, p->topic, p->partition, p->offset,
 					   &k->run->arena));
 	if (count > named_count)
-		print_error("%s: warning: %zu partitions have open transactions (see kavka "
-			    "transactions)\n",
-			    k->run->name, count);
+		output_warn(k->run,
+			    "%zu partitions have open transactions (see kavka "
+			    "transactions)",
+			    count);
 }
 
 void held_report_range(struct consuming *k)
@@ -98,9 +100,10 @@ bool held_report_search(struct consuming *k)
 	for (const struct peek_target *t = peek.targets; t < peek.targets + peek.count; t++) {
 		if (t->found_count == 0)
 			continue;
-		print_error("%s: warning: %.*s-%d was not searched from offset %" PRId64 " on "
-			    "(kavka consumer searches without acquiring records)\n",
-			    k->run->name, STR(t->topic), t->partition, t->first_offset);
+		output_warn(k->run,
+			    "%.*s-%d was not searched from offset %" PRId64 " on "
+			    "(kavka consumer searches without acquiring records)",
+			    STR(t->topic), t->partition, t->first_offset);
 		has_missed = true;
 	}
 	return has_missed;

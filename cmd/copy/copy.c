@@ -398,9 +398,10 @@ static struct client_config *copy_implied_target(struct copy *c, const char *sou
 		to.profile = connect_profile_name(&c->args->cluster, &c->run->arena);
 	target = connect_config(&to, CLIENT_PRODUCER, err);
 	if (target && !is_unambiguous)
-		print_error("%s: warning: the target names no servers: writing to the %s cluster, "
-			    "%.*s (select one with --to-bootstrap-server)\n",
-			    c->run->name, is_source ? "source" : "default",
+		output_warn(c->run,
+			    "the target names no servers: writing to the %s cluster, "
+			    "%.*s (select one with --to-bootstrap-server)",
+			    is_source ? "source" : "default",
 			    STR(str_of(client_config_str(target, CC_BOOTSTRAP_SERVERS))));
 	return target;
 }

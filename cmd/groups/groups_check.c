@@ -189,7 +189,7 @@ static void check_ignored(struct run *run, const char *option, const char *condi
 	const struct opt *foreign = verb_foreign_option(run);
 
 	if (opt_given(run, option))
-		print_error("%s: warning: --%s has no effect %s\n", run->name, option, condition);
+		output_warn(run, "--%s has no effect %s", option, condition);
 	run->has_warned_of_option |= foreign && strcmp(foreign->name, option) == 0;
 }
 

@@ -104,10 +104,10 @@ int streams_internal_topics(struct groups *g, const struct group_view *view, str
 			names[(*count)++] = topic;
 	}
 	if (g->args->all_internal_topics && view->type != GROUP_STREAMS)
-		print_error(
-			"%s: warning: --delete-all-internal-topics has no effect on %.*s, which "
-			"is not a streams group: use kavka streams-reset\n",
-			g->run->name, STR(view->id));
+		output_warn(g->run,
+			    "--delete-all-internal-topics has no effect on %.*s, which "
+			    "is not a streams group: use kavka streams-reset",
+			    STR(view->id));
 	if (*count == 0 || g->policy.stops_at_failure)
 		return 0;
 	return topics_drop_missing(g, names, count, err);

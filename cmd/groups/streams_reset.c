@@ -365,8 +365,8 @@ static int offsets_from_file(struct groups *g, struct position *items, size_t co
 	for (size_t i = 0; i < file.count; i++)
 		has_own |= str_eq(file.rows[i]->group, application);
 	if (!has_own && file.count > 0)
-		print_error("%s: warning: %s has no offsets for group %.*s: using all its lines\n",
-			    g->run->name, path, STR(application));
+		output_warn(g->run, "%s has no offsets for group %.*s: using all its lines", path,
+			    STR(application));
 	for (size_t i = 0; i < file.count; i++) {
 		const struct reset_row *row = file.rows[i];
 		const struct position key = {.topic = row->topic, .partition = row->partition};
@@ -613,8 +613,7 @@ static int streams_reset_check(const struct run *run, struct groups_args *args, 
 		has_place |= opt_given(run, places[i]);
 	}
 	if (has_place && args->topics.count == 0 && !run->is_apache)
-		print_error("%s: warning: the position has no effect without --input-topics\n",
-			    run->name);
+		output_warn(run, "the position has no effect without --input-topics");
 	if (!has_place)
 		args->to_earliest = true;
 	args->timeout_ms = TIMEOUT_MS;

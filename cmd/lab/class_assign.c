@@ -370,7 +370,7 @@ static int assign_publish(struct run *run, const struct lab *lab, const char *pa
 			    "that begin with theirs (see man kavka-lesson)");
 	assign_note_obstacles(run, lab, &lesson);
 	if (class_grade_explain(run, lab, name, &why) < 0)
-		output_note(run, "warning: cannot try the checks: %s", err_message(&why));
+		output_warn(run, "cannot try the checks: %s", err_message(&why));
 	return 0;
 }
 

@@ -313,8 +313,8 @@ int class_grade_explain(const struct run *run, const struct lab *lab, const char
 		if (grade.results[i] == STEP_UNKNOWN)
 			return err_set(err, E_INVALID, "step %u: %s", i + 1, grade.messages[i]);
 		if (grade.results[i] == STEP_PASSED)
-			output_note(run,
-				    "warning: step %u of %s passes for a student who has done "
+			output_warn(run,
+				    "step %u of %s passes for a student who has done "
 				    "nothing",
 				    i + 1, lesson);
 	}

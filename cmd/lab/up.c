@@ -105,7 +105,7 @@ int up_start(const struct lab *lab, uint64_t nodes, struct err *err)
 void up_warn_of_other_binary(struct run *run, const struct lab_status *status)
 {
 	if (status->is_up && !str_is(str_of(status->binary), lab_binary(&run->arena)))
-		output_note(run, "warning: the nodes run the kavka binary that started the lab, "
+		output_warn(run, "the nodes run the kavka binary that started the lab, "
 				 "not this one (to switch, run kavka lab down and kavka lab up)");
 }
 

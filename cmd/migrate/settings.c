@@ -261,8 +261,8 @@ int settings_protect_late_topics(void *ctx, struct err *err)
 		return rc;
 	progress_hide(&m->progress);
 	if (!m->has_protection_failed)
-		print_error("%s: warning: new topics may be exposed without their ACLs: %s\n",
-			    m->run->name, err_message(err));
+		output_warn(m->run, "new topics may be exposed without their ACLs: %s",
+			    err_message(err));
 	m->has_protection_failed = true;
 	*err = (struct err){0};
 	return 0;

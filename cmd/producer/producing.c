@@ -262,8 +262,7 @@ static bool producing_allows_discard(struct producing *p)
 		return true;
 	progress_hide(&p->delivery.progress);
 	prompt_hide(p->prompt);
-	print_error("%s: warning: %s %lld: --tombstone (-Z) discards every value%s\n",
-		    p->run->name, p->maker.unit, (long long)p->maker.line_number,
+	output_warn(p->run, "%s %lld: --tombstone (-Z) discards every value%s", p->maker.unit, (long long)p->maker.line_number,
 		    p->maker.format == INPUT_TEXT
 			    ? "; --null-marker '' sends only empty ones as null, like kcat's -Z"
 			    : "");

@@ -206,9 +206,8 @@ static void typing_warn_of_json(struct producing *p, struct str line)
 		return;
 	p->has_warned_of_json = true;
 	prompt_hide(p->prompt);
-	print_error("%s: warning: each line of this JSON document is a separate record; "
-		    "kavka console sends it as one\n",
-		    p->run->name);
+	output_warn(p->run, "each line of this JSON document is a separate record; "
+			    "kavka console sends it as one");
 	prompt_show(p->prompt);
 }
 
@@ -255,9 +254,10 @@ static void typing_first_line(const struct producing *p, struct str *line)
 	if (line->len >= 3 && memcmp(line->data, "\xef\xbb\xbf", 3) == 0)
 		*line = (struct str){line->data + 3, line->len - 3};
 	if (encoding)
-		print_error("%s: warning: the input is UTF-16 or binary; convert text with "
-			    "iconv -f %s -t UTF-8\n",
-			    p->run->name, encoding);
+		output_warn(p->run,
+			    "the input is UTF-16 or binary; convert text with "
+			    "iconv -f %s -t UTF-8",
+			    encoding);
 	if (p->maker.format == INPUT_TEXT && (str_is(*line, "[") || str_is(*line, "{")))
 		output_warn(p->run, "each line of this JSON document is a separate record; %s",
 			    str_is(*line, "[") ? "--input json-array sends its elements"

@@ -90,8 +90,8 @@ void identify_cluster(struct run *run, const char *profile)
 		return;
 	if (cluster_id_read(profile, &run->arena, &id, &err) < 0 ||
 	    cluster_id_save(profile, id, &err) < 0)
-		output_note(run,
-			    "warning: only the addresses of %s are protected, because its cluster "
+		output_warn(run,
+			    "only the addresses of %s are protected, because its cluster "
 			    "id was not recorded: %s",
 			    profile, err_message(&err));
 }

@@ -259,7 +259,7 @@ static int profile_fill(struct run *run, const struct profile_args *args, struct
 
 	/* As from an unset variable: the profile would silently connect to the default server. */
 	if (args->bootstrap_server && !*args->bootstrap_server)
-		output_note(run, "warning: --bootstrap-server is empty; the default applies");
+		output_warn(run, "--bootstrap-server is empty; the default applies");
 	props_init(&props);
 	if (args->from)
 		rc = librdkafka_read(&props, args->from, err);

@@ -322,7 +322,7 @@ static int voter_preview_removal(struct run *run, const struct quorum_args *args
 	int rc;
 
 	if (connect_admin(&connection, &args->cluster, &why) < 0) {
-		output_note(run, "warning: cannot check for risks: %s", err_message(&why));
+		output_warn(run, "cannot check for risks: %s", err_message(&why));
 		return 0;
 	}
 	rc = voter_warn_risks(run, connection.client, v, err);

@@ -344,9 +344,10 @@ static int alter_skip_internal(struct topics *t, struct topic_names *names, stru
 			continue;
 		}
 		if (is_internal && topic->partitions_count < t->args->partitions)
-			print_error("%s: warning: adding partitions to internal topic %.*s can "
-				    "make the state that it stores unreachable\n",
-				    t->run->name, STR(name));
+			output_warn(t->run,
+				    "adding partitions to internal topic %.*s can "
+				    "make the state that it stores unreachable",
+				    STR(name));
 		names->items[kept++] = name;
 	}
 	names->count = kept;

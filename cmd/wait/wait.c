@@ -423,8 +423,8 @@ static void wait_warn_of_removed(const struct waiting *w)
 		const struct condition *c = &w->conditions.items[i];
 
 		if (c->backlog.removed > 0)
-			output_note(w->run,
-				    "warning: group %.*s missed %" PRId64
+			output_warn(w->run,
+				    "group %.*s missed %" PRId64
 				    " record%s that retention or a deletion has removed",
 				    STR(c->group), c->backlog.removed,
 				    c->backlog.removed == 1 ? "" : "s");

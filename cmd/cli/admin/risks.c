@@ -68,7 +68,7 @@ int risks_warn(const struct run *run, struct client *client, const struct propos
 				guard_add_warning(client);
 
 		if (will_ask || !output_is_quiet())
-			print_error("%s: warning: %s\n", run->name, text);
+			output_warn(run, "%s", text);
 	}
 	return 0;
 }
