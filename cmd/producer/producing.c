@@ -262,7 +262,8 @@ static bool producing_allows_discard(struct producing *p)
 		return true;
 	progress_hide(&p->delivery.progress);
 	prompt_hide(p->prompt);
-	output_warn(p->run, "%s %lld: --tombstone (-Z) discards every value%s", p->maker.unit, (long long)p->maker.line_number,
+	output_warn(p->run, "%s %lld: --tombstone (-Z) discards every value%s", p->maker.unit,
+		    (long long)p->maker.line_number,
 		    p->maker.format == INPUT_TEXT
 			    ? "; --null-marker '' sends only empty ones as null, like kcat's -Z"
 			    : "");
