@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "client/admin/acls.h"
+#include "pattern/filter.h"
 
 #include <ctype.h>
 #include <strings.h>
@@ -188,6 +189,11 @@ static int add_checked(struct run *run, const struct acls_args *args, struct wan
 
 	if (resource->name.len == 0)
 		return err_set(err, E_USAGE, "the resource name is empty");
+	/* A prefixed ACL would allow "app.a,secret", which says nothing about "secret". */
+	if (type == ACL_TOPIC && !filter_is_name(str_dup(&run->arena, resource->name).data))
+		return err_set(err, E_USAGE,
+			       "'%.*s' is not a topic name: check takes no patterns or lists",
+			       STR(resource->name));
 	if (operations == 0)
 		return err_set(err, E_USAGE, "--%s does not apply to the resource type %s",
 			       args->producer ? "producer" : "consumer", acl_resource_name(type));

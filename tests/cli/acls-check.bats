@@ -65,6 +65,8 @@ add()
 @test "acls check: no part of a question is ignored" {
 	run -2 k acls check
 	run -2 k acls check ''
+	run -2 k acls check "$T,other" --producer
+	run -2 k acls check "$T.*" --producer
 	run -2 k acls check "$T" --operation Reed
 	run -2 k acls check "$T" -g "$T" --producer
 	run -2 k acls check "$T" -g "$T" --operation Write
