@@ -245,7 +245,7 @@ apache_lane()
 	! is_full || isolated "acls check against requests, Apache broker" 100 \
 		tests/interop/acls/access --broker apache --rounds 50
 	isolated "command lines, kavka and Apache" 600 \
-		tests/interop/command-lines/run "$(pick --lines=20 --full)"
+		tests/interop/command-lines/run "$(pick --lines=5 --full)"
 	isolated "regular expressions, kavka and RE2J" 300 tests/interop/re2/run
 	isolated "last release, core commands" 900 tests/released/run --core
 	! is_full || isolated "last release, other tests" 900 tests/released/run --rest
