@@ -53,18 +53,18 @@ static struct topic_query match_query(const struct topics *t)
 			  args->at_min_isr;
 	struct topic_query query = {
 		.args = args->topics,
+		.keeps_periods = t->policy.names_are_patterns,
 		.searches_hidden = is_verdict || verb_is(t->run, "alter delete"),
 	};
 
+	if (verb_is(t->run, "alter"))
+		query.purpose = match_may_lose_data(args) ? PURPOSE_DESTROY : PURPOSE_CHANGE;
+	if (verb_is(t->run, "delete"))
+		query.purpose = PURPOSE_DESTROY;
 	if (!t->policy.names_are_patterns) {
 		query.names = NAME_IF_PRESENT;
-		if (verb_is(t->run, "alter"))
-			query.purpose =
-				match_may_lose_data(args) ? PURPOSE_DESTROY : PURPOSE_CHANGE;
-		if (verb_is(t->run, "delete")) {
-			query.purpose = PURPOSE_DESTROY;
+		if (verb_is(t->run, "delete"))
 			query.internal = INTERNAL_IF_NAMED;
-		}
 	}
 	if (args->exclude_internal)
 		query.internal = INTERNAL_EXCLUDED;

@@ -48,7 +48,7 @@ static int set_match(struct topic_set *s, unsigned index, bool *is_selected, str
 	const struct str *names = s->metadata.names;
 	size_t count = (size_t)s->metadata.response->topics_count;
 	const char *arg = s->query.args.items[index];
-	enum topic_purpose purpose = s->query.purpose;
+	enum topic_purpose purpose = s->query.keeps_periods ? PURPOSE_READ : s->query.purpose;
 	bool is_found = false;
 
 	if (purpose != PURPOSE_READ || s->query.names != NAME_AS_PATTERN)
@@ -57,7 +57,9 @@ static int set_match(struct topic_set *s, unsigned index, bool *is_selected, str
 		purpose = MAX(purpose, PURPOSE_CHANGE);
 	s->patterns[index] = filter_quote(arena, arg, purpose, names, count);
 
-	struct filter *filter = filter_new(s->patterns[index], err);
+	struct filter *filter = s->query.purpose == PURPOSE_DESTROY
+					? filter_new_narrow(s->patterns[index], err)
+					: filter_new(s->patterns[index], err);
 
 	if (!filter)
 		return E_INVALID;
@@ -76,7 +78,7 @@ static int set_match(struct topic_set *s, unsigned index, bool *is_selected, str
 			if (filter_matches(filter, names[i]) && set_admits(s, &topics[i], false))
 				is_selected[i] = is_found = true;
 		s->has_pattern |= !filter_literal(filter);
-		if (purpose != PURPOSE_READ)
+		if (MAX(purpose, s->query.purpose) != PURPOSE_READ)
 			s->warnings[index] =
 				filter_literal_warning(arena, arg, filter, names, count);
 	}

@@ -35,6 +35,7 @@ struct topic_query {
 	enum topic_purpose purpose;
 	enum name_rule names;
 	enum internal_rule internal;
+	bool keeps_periods;   /* as for reading, whatever the purpose */
 	bool lists_all;       /* even if all arguments are names */
 	bool searches_hidden; /* for patterns; a plain listing does not */
 };

@@ -13,6 +13,7 @@ REGRESSIONS = {
         r"list topic=[\w-.]+eu",
         "alter topic=orders\r partitions=3",
         "delete topic=orders\r if-exists",
+        r"delete topic=[\w-.]+eu",
         "create topic=new replica-assignment=1,1\r,",
         "create topic=new replica-assignment=",
         "describe topic=orders topic-id=AAAAAAAAAAAAAAAAAAAAAA",
@@ -78,7 +79,7 @@ def allowed_difference(tool: str, line: list[Option], theirs: Outcome, ours: Out
     if tool == "kafka-acls" and "add" in options and theirs.status == ours.status == 1:
         if theirs.changes < ours.changes and "Adding ACLs" in theirs.stdout:
             return "rest completed"
-    if KEPT_EFFECT.search(ours.stderr):
+    if KEPT_EFFECT.search(ours.stderr) or ("delete" in options and "Java-only syntax" in said):
         return "effect kept"
     if is_refused and "delete-offsets" in options and "Invalid partition ''" in said:
         return "effect kept"
