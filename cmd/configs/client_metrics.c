@@ -143,7 +143,7 @@ static int client_metrics_check(const struct run *run, const struct client_metri
 /* ---- The actions ----------------------------------------------------------------------------- */
 
 /* `result`: the outcome of a change; NULL in a listing. */
-static void subscription_json(struct str name, const char *result)
+static void subscription_json(const struct configs *c, struct str name, const char *result)
 {
 	struct json_out j = {0};
 
@@ -151,6 +151,7 @@ static void subscription_json(struct str name, const char *result)
 	json_out_str(&j, "name", name);
 	if (result)
 		json_out_text(&j, "result", result);
+	configs_undo_json(c, &j, name);
 	json_out_close(&j, '}');
 	print_byte('\n');
 }
@@ -175,7 +176,7 @@ static int subscription_alter(void *ctx, struct err *err)
 	change_add(&changes, "metrics", args->metrics);
 	rc = resource_alter(c, c->entities.names, 1, &changes, NULL, err);
 	if (rc == 0 && c->format == OUTPUT_JSON)
-		subscription_json(c->entities.names[0], "altered");
+		subscription_json(c, c->entities.names[0], "altered");
 	else if (rc == 0)
 		output_say("Altered client metrics config for %.*s.\n", STR(c->entities.names[0]));
 	return rc;
@@ -209,7 +210,7 @@ static int subscription_delete(void *ctx, struct err *err)
 	if (rc == 0)
 		rc = resource_alter(c, c->entities.names, 1, &changes, NULL, err);
 	if (rc == 0 && c->format == OUTPUT_JSON)
-		subscription_json(c->entities.names[0], "deleted");
+		subscription_json(c, c->entities.names[0], "deleted");
 	else if (rc == 0)
 		output_say("Deleted client metrics config for %.*s.\n", STR(c->entities.names[0]));
 	return rc;
@@ -283,7 +284,7 @@ static int subscriptions_show(void *ctx, struct err *err)
 		if (verb_is(c->run, "describe"))
 			names[described_count++] = names[i];
 		else if (c->format == OUTPUT_JSON)
-			subscription_json(names[i], NULL);
+			subscription_json(c, names[i], NULL);
 		else if (c->format == OUTPUT_TABLE)
 			grid_add(&c->grid, escape_terminal_str(c->arena, names[i]));
 		else

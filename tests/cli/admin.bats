@@ -138,7 +138,7 @@ plan()
 
 @test "admin: client-metrics prints JSON and tables" {
 	run -0 kavka client-metrics alter "$T" --interval 2000 --json
-	out "{\"name\":\"$T\",\"result\":\"altered\"}"
+	out "{\"name\":\"$T\",\"result\":\"altered\",\"old\":{\"interval.ms\":null}}"
 	is_described()
 	{
 		kavka client-metrics describe "$T" --json | jq -e '.configs["interval.ms"] == "2000"'
