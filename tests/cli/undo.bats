@@ -194,6 +194,17 @@ cleanup.policy   compact,delete  delete"
 	reverts configs client-metrics delete "$T"
 }
 
+@test "undo: commands that are too long to paste are in a file, if it can be saved" {
+	kavka topics create "$T-$(printf %0200d 0)"{10..30} -p 1 --wait
+	entity=("$T.*")
+	reverts configs configs set "$T.*" segment.ms=2h
+	[[ "$line" == ". $SAVED/"*.sh ]]
+	rm -r state
+	touch state
+	reverts configs configs set "$T.*" segment.ms=2h
+	[[ "$line" == "kavka configs alter "* && "$output" != *Cannot* ]]
+}
+
 @test "undo: a sensitive value is neither shown nor restored" {
 	key=listener.name.other.ssl.key.password
 	typed configs set --broker 1 "$key=hunter2"

@@ -22,6 +22,8 @@
 
 /* Enough for a script that changes the groups of a cluster one by one. */
 #define UNDO_FILES_MAX 500
+/* A longer line fills two screens, and exceeds the line buffer of a terminal. */
+#define UNDO_LINE_LEN_MAX 4000
 
 void undo_init(struct undo *u, struct run *run, const struct cluster_args *cluster,
 	       const struct output_args *output)
@@ -138,11 +140,36 @@ void undo_cannot_restore(struct undo *u, const char *what)
 		text_list_add(&u->losses, "%s", what);
 }
 
+/* Prints a line that reads the commands from a file. False if they cannot be saved. */
+static bool undo_print_script(const struct undo *u)
+{
+	/* A failure is no loss, so it goes into a list of its own. */
+	struct undo scratch = {.run = u->run, .losses = text_list_of(&u->run->arena, "")};
+	struct out script, word;
+
+	out_init(&script, SIZE_MAX / 2);
+	out_printf(&script, "%s\n", u->commands.text);
+
+	const char *path = undo_save(&scratch, "the commands", "sh", &script);
+
+	out_fini(&script);
+	if (!path)
+		return false;
+	out_init(&word, SIZE_MAX / 2);
+	escape_shell(&word, str_of(path));
+	print_error("Undo: . %.*s\n", (int)word.len, (const char *)word.data);
+	out_fini(&word);
+	return true;
+}
+
 void undo_print(const struct undo *u)
 {
 	if (!u->shows_line)
 		return;
-	if (u->commands.count > 0)
+
+	bool has_script = u->commands.len > UNDO_LINE_LEN_MAX && undo_print_script(u);
+
+	if (u->commands.count > 0 && !has_script)
 		print_error("Undo: %s\n", u->commands.text);
 	if (u->commands.count > 0 && u->omitted.count > 0)
 		print_error("The undo also needs your %s.\n", u->omitted.text);
