@@ -131,6 +131,7 @@ struct call {
 	bool is_fetch, is_group;	/* on the connection for long polls, or a group's calls */
 	bool no_retry;			/* one attempt; the first failure ends it */
 	bool is_repeatable;		/* a creation or deletion that may find its work done */
+	bool is_probe;			/* a denial is an expected result, and is not recorded */
 	bool no_response;		/* Produce with acks=0: done when sent */
 	bool is_exact;			/* in version_max, whatever the broker says it supports */
 	/* Called before each attempt with the version, when the request depends on it. May change

@@ -225,7 +225,7 @@ static void denials_scan(const struct call *call, const struct scope *s)
 
 void denials_record(const struct call *call)
 {
-	if (!recorded)
+	if (!recorded || call->is_probe)
 		return;
 
 	const struct scope request = {api_by_key(call->api_key)->request->body, call->request,

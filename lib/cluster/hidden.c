@@ -1,7 +1,6 @@
 #include "cluster/hidden.h"
 
 #include "client/admin/acls.h"
-#include "client/admin/admin.h"
 #include "client/admin/admin_log_dirs.h"
 #include "client/admin/rights.h"
 #include "cluster/state.h"
@@ -39,7 +38,11 @@ struct call hidden_confirm_call(struct hidden_topics *h)
 {
 	assert(h->count > 0);
 	h->count = names_sort_unique(h->names, h->count);
-	return metadata_call(h->arena, h->names, h->count);
+
+	struct call call = metadata_call(h->arena, h->names, h->count);
+
+	call.is_probe = true;
+	return call;
 }
 
 void hidden_take(struct hidden_topics *h, const struct metadata_response *response)
@@ -53,16 +56,16 @@ void hidden_take(struct hidden_topics *h, const struct metadata_response *respon
 
 int hidden_confirm(struct hidden_topics *h, struct client *client, struct err *err)
 {
-	struct metadata_response *response;
-
-	h->count = names_sort_unique(h->names, h->count);
 	if (h->count == 0)
 		return 0;
 
-	int rc = admin_metadata(client, h->names, h->count, h->arena, &response, err);
+	struct call call = hidden_confirm_call(h);
+	struct fact fact = {0};
+	int rc = client_call_all(client, &call, 1, err);
 
-	hidden_take(h, rc == 0 ? response : NULL);
-	return rc;
+	hidden_take(h, fact_response(&fact, &call));
+	call_fini(&call);
+	return rc < 0 ? rc : fact_error(&fact, err);
 }
 
 /* ---- Searching ------------------------------------------------------------------------------- */
@@ -126,7 +129,7 @@ static void search_acls(struct search *s, const struct describe_acls_response *a
 struct call *hidden_search_start(struct admin_batch *batch)
 {
 	struct acl filter = ACL_FILTER_ALL;
-	struct call call = {.target = TO_ANY, .api_key = API_DESCRIBE_ACLS};
+	struct call call = {.target = TO_ANY, .api_key = API_DESCRIBE_ACLS, .is_probe = true};
 
 	filter.resource_type = ACL_TOPIC;
 	call.request = acls_describe_request(&batch->arena, &filter);

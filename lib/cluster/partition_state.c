@@ -64,6 +64,7 @@ struct call reassignments_call(struct arena *arena)
 	return (struct call){
 		.target = TO_CONTROLLER,
 		.api_key = API_LIST_PARTITION_REASSIGNMENTS,
+		.is_probe = true, /* most users are denied, and readers do without it */
 		.request = WIRE_NEW(arena, list_partition_reassignments_request),
 	};
 }

@@ -18,6 +18,7 @@ static struct call reader_acls_call(struct reader *r, const struct acl *filter)
 {
 	return (struct call){
 		.api_key = API_DESCRIBE_ACLS,
+		.is_probe = true, /* where the ACLs are required, the error names the permission */
 		.request = acls_describe_request(&r->into->arena, filter),
 	};
 }

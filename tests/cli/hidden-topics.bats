@@ -133,3 +133,11 @@ top_shows()
 	out stock
 	err_has "possibly new: stock"
 }
+
+@test "hidden: the denials of a search are not listed as missing permissions" {
+	for user in alice bob; do
+		run -7 "$user" export shop.pay,stock --only topics
+		out_has "not authorized to describe topic stock"
+		[[ "$output" != *denied:* ]]
+	done
+}

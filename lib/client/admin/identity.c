@@ -162,6 +162,7 @@ static int32_t configs_responder(struct client *c, int32_t node_id, struct arena
 		.api_key = API_DESCRIBE_CONFIGS,
 		.request = admin_configs_request(arena, &query),
 		.no_retry = true,
+		.is_probe = true,
 	};
 	bool is_answered = client_call_all(c, &call, 1, NULL) == 0 && call.rc == 0;
 	const struct describe_configs_response *r = call.response;

@@ -408,6 +408,7 @@ static bool probing_make(void *ctx, size_t index, struct call *call)
 		return false;
 	*call = (struct call){.target = {.kind = p->probe->target},
 			      .api_key = p->probe->api_key,
+			      .is_probe = true,
 			      .request = p->probe->request(p->arena, probing_batch(p, index)),
 			      .timeout_ms = PROBE_TIMEOUT_MS};
 	if (p->probe->target == TARGET_GROUP) {
