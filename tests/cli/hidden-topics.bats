@@ -59,6 +59,9 @@ json()
 	run -4 alice topics describe shop.pay stock
 	run -4 alice configs describe shop.pay stock
 	run -4 alice offsets stock
+	run -4 alice offsets stock,shop.orders
+	run -4 alice topics describe 'shop\.orders'
+	run -5 alice topics describe 'sto.*'
 	run -4 alice export shop.orders --only topics
 	run -0 --separate-stderr alice offsets stock,shop.pay
 	out "shop.pay:0:3"

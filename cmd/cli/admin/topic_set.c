@@ -82,8 +82,10 @@ static int set_match(struct topic_set *s, unsigned index, bool *is_selected, str
 			s->warnings[index] =
 				filter_literal_warning(arena, arg, filter, names, count);
 	}
-	if (!is_found && !s->unmatched)
+	if (!is_found && !s->unmatched) {
 		s->unmatched = arg;
+		s->unmatched_pattern = s->patterns[index];
+	}
 	filter_free(filter);
 	return 0;
 }
@@ -174,7 +176,7 @@ int topic_set_report(const struct topic_set *s, bool requires_matches, struct er
 		if (s->warnings[i])
 			output_warn(s->run, "%s", s->warnings[i]);
 	for (size_t i = 0; unmatched && i < s->denied.count; i++) {
-		if (!filter_lists_name(unmatched, s->denied.names[i]))
+		if (!filter_matches_any(s->unmatched_pattern, &s->denied.names[i], 1))
 			continue;
 		err_set(err, E_KAFKA, "not authorized to describe topic '%.*s'",
 			STR(s->denied.names[i]));

@@ -55,6 +55,7 @@ struct topic_set {
 	struct run *run;
 	struct topic_query query;
 	const char **patterns, **warnings; /* for each argument */
+	const char *unmatched_pattern;
 };
 
 /* Waits, and prints nothing. E_INVALID for a bad pattern, or the error of a call. */
