@@ -303,6 +303,7 @@ struct offsets {
 	enum output_format format;
 	struct client *client;
 	struct grid grid;
+	bool is_visible_only;
 };
 
 static void offsets_print_json(const struct offsets *o, const struct offset_row *row)
@@ -323,6 +324,8 @@ static void offsets_print_json(const struct offsets *o, const struct offset_row 
 		else
 			json_out_null(&j, "timestamp");
 	}
+	if (o->is_visible_only)
+		json_out_bool(&j, "visibleOnly", true);
 	json_out_close(&j, '}');
 	print_byte('\n');
 }
@@ -385,6 +388,7 @@ static int offsets_select_topics(struct offsets *o, const struct wanted *w, stru
 	for (unsigned i = 0; i < w->rule_count; i++)
 		patterns[i] = w->rules[i].topics ? filter_regex(w->rules[i].topics) : ".*";
 	rc = topic_set_select(set, o->run, o->client, &query, err);
+	o->is_visible_only = topic_set_is_visible_only(set);
 	return rc < 0 ? rc : topic_set_report(set, set->count == 0 && set->denied.count > 0, err);
 }
 

@@ -224,6 +224,8 @@ static void configs_said(const struct configs *c, struct str name, const struct 
 			}
 			json_out_close(&j, ']');
 		}
+		if (c->is_visible_only)
+			json_out_bool(&j, "visibleOnly", true);
 		configs_undo_json(c, &j, name);
 		json_out_close(&j, '}');
 		print_byte('\n');
@@ -267,6 +269,7 @@ static int configs_select(struct configs *c, struct str **names, size_t *count, 
 	rc = topic_set_select(&set, c->run, c->client, &query, err);
 	*names = set.names;
 	*count = set.count;
+	c->is_visible_only = topic_set_is_visible_only(&set);
 	return rc < 0 ? rc : topic_set_report(&set, true, err);
 }
 

@@ -66,6 +66,7 @@ struct configs {
 	struct grid grid;     /* --output table */
 	const char *password; /* of --password-file, once read: stdin cannot be read twice */
 	bool is_partial;      /* something could not be described, and was reported */
+	bool is_visible_only; /* ACLs keep a topic out of the selection */
 
 	struct undo undo;
 	struct entity_diff *diffs; /* sorted; see configs_undo.h */

@@ -249,6 +249,8 @@ static void describe_begin(const struct configs *c, struct json_out *j,
 		json_out_open(j, NULL, '{');
 		json_out_str(j, "entityType", (struct str){type->plural, (size_t)singular});
 		json_out_str(j, "entityName", name.len ? name : STR_NULL);
+		if (c->is_visible_only)
+			json_out_bool(j, "visibleOnly", true);
 		json_out_open(j, "configs", '[');
 	} else if (c->format == OUTPUT_TEXT && name.len == 0) {
 		print_text("Default configs for %s in the cluster are:\n", type->plural);

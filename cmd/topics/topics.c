@@ -293,13 +293,15 @@ static int topics_check(const struct run *run, const struct topics_args *args, s
 
 /* ---- Outcomes ----------------------------------------------------------------------------- */
 
-static void outcome_json(struct str name, const char *error)
+static void outcome_json(const struct topics *t, struct str name, const char *error)
 {
 	struct json_out j = {0};
 
 	json_out_open(&j, NULL, '{');
 	json_out_str(&j, "topic", name);
 	json_out_text(&j, "error", error);
+	if (t->is_visible_only)
+		json_out_bool(&j, "visibleOnly", true);
 	json_out_close(&j, '}');
 	print_byte('\n');
 }
@@ -308,7 +310,7 @@ void topics_done(struct topics *t, struct str name, const char *says)
 {
 	t->done_count++;
 	if (t->format == OUTPUT_JSON)
-		outcome_json(name, NULL);
+		outcome_json(t, name, NULL);
 	else if (says && !(t->run->is_apache && verb_is(t->run, "delete")))
 		output_say("%s\n", says);
 	else if (verb_is(t->run, "delete") && t->args->cluster.zookeeper && !t->args->dry_run)
@@ -340,7 +342,7 @@ void topics_failed(struct topics *t, struct str name, const struct err *why)
 	if (t->failed_count++ == 0)
 		t->failed = reported;
 	if (t->format == OUTPUT_JSON)
-		outcome_json(name, err_message(why));
+		outcome_json(t, name, err_message(why));
 	if (outcome_is_listed(t))
 		print_error("%s: %.*s: %s\n", t->run->name, STR(name), err_message(&reported));
 }

@@ -181,7 +181,7 @@ static void activity_json(const struct activity *a, size_t index)
 	}
 	json_out_close(&j, ']');
 	json_out_bool(&j, "groupsComplete", a->has_all_groups);
-	if (a->is_visible_only)
+	if (a->is_visible_only || a->t->is_visible_only)
 		json_out_bool(&j, "visibleOnly", true);
 	json_out_close(&j, '}');
 	print_byte('\n');

@@ -495,6 +495,7 @@ int topics_describe(void *ctx, struct err *err)
 		rc = topics_match(t, &names, NULL, err);
 	if (rc < 0 || names.count == 0)
 		return rc;
+	d.report.is_visible_only = t->is_visible_only;
 	d.count = names.count;
 	d.has_summary = d.count == 1 && view_is_shown(t->run, &args->output) &&
 			!topics_report_filters(&d.report) && !args->overrides_only;

@@ -74,6 +74,7 @@ struct topics {
 	const char *unmatched; /* the --topic that failed the command by matching nothing */
 	size_t matched_count; /* topics to alter or delete */
 	bool is_partial;      /* part of a listing could not be read, and was reported */
+	bool is_visible_only; /* ACLs keep a topic out of the selection */
 	int64_t idle_ms;      /* of --idle */
 	int interrupted_code; /* the exit code if a signal has cut the action short; else 0 */
 	struct place from, until; /* of --analyze */

@@ -53,6 +53,8 @@ static void list_json(const struct topics *t, const struct metadata_response_top
 
 	json_out_open(&j, NULL, '{');
 	topics_list_json_fields(t, &j, topic, sizes);
+	if (t->is_visible_only)
+		json_out_bool(&j, "visibleOnly", true);
 	json_out_close(&j, '}');
 	print_byte('\n');
 }

@@ -81,6 +81,7 @@ static int match_all(struct topics *t, bool is_error, struct topic_names *out, b
 	*out = (struct topic_names){set.names, set.count};
 	*by_pattern = set.has_pattern;
 	t->metadata = set.metadata;
+	t->is_visible_only = topic_set_is_visible_only(&set);
 	if (rc < 0)
 		return rc;
 	/* The denial of the only name fails even --list and --if-exists. */

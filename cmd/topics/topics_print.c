@@ -202,6 +202,8 @@ void topics_print_json(const struct topic_view *t, const struct topics_report *r
 	json_out_int(&j, "partitionCount", t->partition_count);
 	json_out_int(&j, "replicationFactor",
 		     report_factor(r, t));
+	if (r->is_visible_only)
+		json_out_bool(&j, "visibleOnly", true);
 	json_out_open(&j, "configs", '{');
 	for (unsigned i = 0; i < t->config_count; i++) {
 		char key[256];

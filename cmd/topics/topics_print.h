@@ -49,6 +49,7 @@ struct topics_report {
 	bool under_replicated, unavailable, under_min_isr, at_min_isr;
 	bool overrides_only; /* header lines of topics with configs */
 	bool has_first_factor; /* see struct topics_policy */
+	bool is_visible_only;
 	const int32_t *live_brokers;
 	unsigned live_broker_count;
 };

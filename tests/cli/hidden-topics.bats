@@ -144,3 +144,14 @@ top_shows()
 		[[ "$output" != *denied:* ]]
 	done
 }
+
+@test "hidden: JSON marks a selection that lacks a denied name" {
+	for verb in offsets 'topics list' 'topics describe' 'topics delete --dry-run' \
+		'configs describe' 'configs alter --add-config segment.ms=9999999 --dry-run'; do
+		read -ra words <<<"$verb"
+		run -0 --separate-stderr alice "${words[@]}" -t shop.pay,stock --json
+		json .visibleOnly true
+		run -0 --separate-stderr alice "${words[@]}" -t 'shop.*' --json
+		json .visibleOnly null
+	done
+}

@@ -166,6 +166,11 @@ bool topic_set_has(const struct topic_set *s, struct str name)
 	return names_have(s->names, s->count, name);
 }
 
+bool topic_set_is_visible_only(const struct topic_set *s)
+{
+	return s->denied.count > 0 || s->hidden.count > 0;
+}
+
 int topic_set_report(const struct topic_set *s, bool requires_matches, struct err *err)
 {
 	const char *unmatched = requires_matches ? s->unmatched : NULL;

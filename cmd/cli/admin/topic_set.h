@@ -66,5 +66,7 @@ MUST_USE int topic_set_select(struct topic_set *s, struct run *run, struct clien
 MUST_USE int topic_set_report(const struct topic_set *s, bool requires_matches, struct err *err);
 
 bool topic_set_has(const struct topic_set *s, struct str name);
+/* Whether a name is denied, or a hidden topic is known to match. */
+bool topic_set_is_visible_only(const struct topic_set *s);
 
 #endif
