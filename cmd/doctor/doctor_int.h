@@ -68,6 +68,9 @@ struct doctor {
  * `remedy` what to do (NULL: nothing). */
 void finding(struct doctor *d, enum level level, const char *check, const char *subject,
 	     const char *remedy, const char *fmt, ...) PRINTF_LIKE(6, 7);
+/* "visible " if ACLs may hide topics from the checks "partitions" and "group", else "". JSON has a
+ * member instead, so that its messages do not depend on the principal. */
+const char *finding_scope(const struct doctor *d);
 /* A line of its own above the findings that follow. */
 void finding_section(const struct doctor *d, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Prints and frees the findings that were held back. */

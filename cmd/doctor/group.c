@@ -119,7 +119,7 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 	int64_t worst = 0;
 	size_t count, lost = 0, counted = 0, unknown = 0;
 	struct peek peek = {.client = d->client, .mode = PEEK_NOT_ABORTED, .fails_fast = true};
-	const char *where = "", *scope = hidden_are_possible(&d->hidden) ? "visible " : "";
+	const char *where = "", *scope = finding_scope(d);
 	struct err err = {0};
 
 	if (g->error) {

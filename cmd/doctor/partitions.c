@@ -250,8 +250,7 @@ void doctor_partitions(struct doctor *d)
 	if (d->counts[LEVEL_WARN] + d->counts[LEVEL_FAIL] == fault_count)
 		finding(d, LEVEL_OK, "partitions", "cluster", NULL,
 			"%zu %spartitions, all with a leader and in sync",
-			cluster_state_partition_count(&d->state),
-			hidden_are_possible(&d->hidden) ? "visible " : "");
+			cluster_state_partition_count(&d->state), finding_scope(d));
 	if (hidden_warning(&d->hidden))
 		finding(d, LEVEL_INFO, "partitions", "cluster", NULL, "%s",
 			hidden_warning(&d->hidden));

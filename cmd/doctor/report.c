@@ -54,6 +54,11 @@ static void finding_hold(struct doctor *d, struct finding f)
 	d->held[d->held_count++] = f;
 }
 
+const char *finding_scope(const struct doctor *d)
+{
+	return d->format != OUTPUT_JSON && hidden_are_possible(&d->hidden) ? "visible " : "";
+}
+
 void finding(struct doctor *d, enum level level, const char *check, const char *subject,
 	     const char *remedy, const char *fmt, ...)
 {
@@ -73,6 +78,9 @@ void finding(struct doctor *d, enum level level, const char *check, const char *
 		json_out_text(&j, "subject", subject);
 		json_out_text(&j, "message", text);
 		json_out_text(&j, "remedy", remedy);
+		if (hidden_are_possible(&d->hidden) &&
+		    (strcmp(check, "partitions") == 0 || strcmp(check, "group") == 0))
+			json_out_bool(&j, "visibleOnly", true);
 		json_out_close(&j, '}');
 		print_byte('\n');
 	} else if (level <= LEVEL_INFO && output_is_quiet()) {

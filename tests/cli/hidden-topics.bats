@@ -117,6 +117,10 @@ top_shows()
 	wait_for 60 top_shows kavka '["known",null]'
 	run bob doctor
 	out_has "1 visible partitions"
+	run --separate-stderr alice doctor --json
+	json 'select(.visibleOnly) | .message' '"1 partitions, all with a leader and in sync"'
+	run kavka doctor --json
+	[[ "$output" != *visibleOnly* ]]
 }
 
 @test "hidden: a check for risks says which fact was denied, if it needed that fact" {
