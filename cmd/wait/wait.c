@@ -442,6 +442,9 @@ static int wait_report(const struct waiting *w)
 	else if (w->format == OUTPUT_TABLE)
 		wait_print_table(w);
 	wait_warn_of_removed(w);
+	if (w->conditions.poller.is_damage_denied)
+		output_note(w->run, "did not check for damaged replicas: "
+				    "not authorized to describe the cluster");
 	if (!first)
 		return EXIT_OK;
 	if (!w->args->once)

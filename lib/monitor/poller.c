@@ -304,13 +304,14 @@ int poller_sees_all_topics(struct poller *p, const struct view *view, struct err
 
 /* ---- Damage ------------------------------------------------------------------------------- */
 
-static int damage_take(struct poller *p UNUSED, void *ctx, const struct call *call, struct err *err)
+static int damage_take(struct poller *p, void *ctx, const struct call *call, struct err *err)
 {
 	struct fact fact = {0};
 	const struct describe_log_dirs_response *dirs = fact_response(&fact, call);
 
 	if (dirs)
 		damage_report_add(ctx, call->target.node_id, dirs);
+	p->is_damage_denied |= fact.status == FACT_DENIED;
 	return fact.status == FACT_UNREACHABLE ? fact_error(&fact, err) : 0;
 }
 
@@ -323,6 +324,7 @@ int poller_check_damage(struct poller *p, const struct view *view, struct err *e
 
 	for (size_t i = 0; i < call_count; i++)
 		calls[i] = damage_call(view->metadata->brokers[i].node_id);
+	p->is_damage_denied = false;
 	rc = poller_each(p, calls, call_count, damage_take, &report, err);
 	for (size_t i = 0; rc == 0 && i < report.count; i++) {
 		const struct damage_replica *r = &report.replicas[i];

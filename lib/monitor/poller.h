@@ -20,6 +20,7 @@ struct poller {
 	int64_t deadline_ms; /* monotonic; no request outlasts it */
 	int32_t next_id;     /* the broker to take the next view from; -1: any */
 	bool has_warned_of_disks;
+	bool is_damage_denied; /* in the last poller_check_damage() */
 };
 
 /* One broker's metadata. It may lag behind the cluster until poller_confirm() has passed. */

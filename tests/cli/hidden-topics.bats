@@ -159,3 +159,10 @@ top_shows()
 		json .visibleOnly null
 	done
 }
+
+@test "hidden: wait says that it could not check for damage" {
+	run -0 alice wait --in-sync -t shop.pay
+	out_has "did not check for damaged replicas"
+	run -0 bob wait --in-sync -t shop.pay
+	out ""
+}
