@@ -56,6 +56,30 @@ static bool scope_misses_acl(struct scope *s, const struct acl *acl)
 	       !(scope_ignores(s, acl->name) && scope_ignores(s, str_of(longer)));
 }
 
+/* Periods in names are literal here: a hidden "pay-eu" does not make "pay.eu" incomplete. */
+static int read_search_stored(struct reader *r, struct scope scope, unsigned *complete,
+			      struct err *err)
+{
+	struct spec *spec = r->into;
+	struct hidden_topics stored = {&spec->arena, .matters = scope_misses_topic, .ctx = &scope};
+	struct filter *filter = filter_new(
+		spec_quote_names(spec, NULL, scope.query->topic_pattern, &spec->arena), err);
+
+	if (!filter)
+		return E_INVALID;
+	scope.filter = filter;
+
+	int rc = hidden_search(&stored, r->client, err);
+	const char *warning = hidden_warning(&stored);
+
+	if (stored.count > 0)
+		read_mark_partial(spec, SPEC_TOPICS, complete, warning);
+	else if (warning)
+		spec_message_add(&spec->notes, &spec->arena, (struct spec_place){0}, "%s", warning);
+	filter_free(filter);
+	return rc;
+}
+
 /* The suspects are the names in ACLs, and without a filter any other. A prefix or a missing grant
  * can hide topics within a pattern without matching it. So for pruning, any denial counts, as do
  * unreadable ACLs; otherwise, only a topic that is known to exist. */
@@ -64,7 +88,6 @@ static int read_check_visibility(struct reader *r, struct scope scope, unsigned 
 {
 	struct spec *spec = r->into;
 	struct hidden_topics denied = {.arena = &spec->arena};
-	struct hidden_topics stored = {&spec->arena, .matters = scope_misses_topic, .ctx = &scope};
 	struct err why = {0};
 	bool has_acls = spec->acl_count > 0 || reader_acls(r, &ACL_FILTER_ALL, &why) == 0;
 	bool is_blind =
@@ -85,14 +108,7 @@ static int read_check_visibility(struct reader *r, struct scope scope, unsigned 
 		read_mark_partial(spec, SPEC_TOPICS, complete,
 				  "topics may be missing: ACLs may hide some from this principal");
 	else if (rc == 0 && scope.filter && has_acls)
-		rc = hidden_search(&stored, r->client, err);
-
-	const char *warning = hidden_warning(&stored);
-
-	if (stored.count > 0)
-		read_mark_partial(spec, SPEC_TOPICS, complete, warning);
-	else if (warning)
-		spec_message_add(&spec->notes, &spec->arena, (struct spec_place){0}, "%s", warning);
+		rc = read_search_stored(r, scope, complete, err);
 	return rc;
 }
 

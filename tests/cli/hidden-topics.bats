@@ -166,3 +166,10 @@ top_shows()
 	run -0 bob wait --in-sync -t shop.pay
 	out ""
 }
+
+@test "hidden: a backup by name is complete although a similar name is hidden" {
+	kavka topics create shop-pay -p 1 --wait
+	run bob backup "$BATS_TEST_TMPDIR/saved" -t shop.pay --exclude groups
+	kavka topics delete shop-pay
+	[ "$status" -eq 0 ]
+}
