@@ -245,3 +245,29 @@ cleanup.policy   compact,delete  delete"
 	squeezed "deny AlterConfigs 127.0.0.3"
 	[[ "$line" != *--force* ]]
 }
+
+@test "undo: random changes of ACLs and quotas are reverted exactly" {
+	local names=("$T-a" "$T-a b'" "-$T,é!") kinds=(allow deny) patterns=(literal prefixed)
+	local quotas=(producer_byte_rate consumer_byte_rate) change before name undone=0
+
+	state() { { kavka acls list --json; kavka configs describe --entity-type clients --json; } | sort; }
+	RANDOM=1
+	for _ in {1..20}; do
+		name=${names[RANDOM % 3]}
+		case $((RANDOM % 4)) in
+		0) change=(acls remove --force "--group=$name" --resource-pattern-type match) ;;
+		1) change=(configs set "--client=$name" "${quotas[RANDOM % 2]}=$((RANDOM % 2 + 1))000") ;;
+		*) change=(acls add "--group=$name" --resource-pattern-type "${patterns[RANDOM % 2]}"
+			"--${kinds[RANDOM % 2]}-principal=User:${names[RANDOM % 3]}"
+			--allow-principal User:ann) ;;
+		esac
+		synchronize
+		before=$(state)
+		typed "${change[@]}"
+		line=${line//acls remove/acls remove --force}
+		[ -z "$line" ] || { undo && ((++undone)); }
+		[ "$(state)" = "$before" ]
+		kavka "${change[@]}"
+	done
+	((undone >= 5))
+}
