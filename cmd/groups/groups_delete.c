@@ -107,6 +107,15 @@ static int delete_prepare(struct groups *g, struct group_view *views, struct err
 	return rc;
 }
 
+/* Offsets in hidden topics are deleted with their group, but are not among the old offsets. */
+static int delete_search_hidden(struct groups *g, const struct err *errors, struct err *err)
+{
+	for (size_t i = 0; i < g->old.count; i++)
+		if (errors[i].code == 0 && !g->old.views[i].error)
+			return groups_search_hidden(g, err);
+	return 0;
+}
+
 /* A protected cluster asks once, so its question must include the topics. */
 static int delete_announce(struct groups *g, const struct group_view *views, size_t count,
 			   struct err *err)
@@ -204,6 +213,8 @@ static void delete_print_json(struct groups *g, const struct str *names, const s
 		json_out_str(&j, "group", names[i]);
 		json_out_text(&j, "error", errors[i].code ? error_text(g, &errors[i]) : NULL);
 		groups_undo_json(g, &j, names[i], STR_NULL);
+		if (g->is_visible_only)
+			json_out_bool(&j, "visibleOnly", true);
 		json_out_close(&j, '}');
 		print_byte('\n');
 	}
@@ -253,6 +264,8 @@ int groups_delete(void *ctx, struct err *err)
 		rc = delete_announce(g, views, count, err);
 	if (rc == 0)
 		rc = groups_undo_read(g, views, count, is_dry, err);
+	if (rc == 0)
+		rc = delete_search_hidden(g, errors, err);
 	if (rc < 0)
 		return rc;
 	changes = delete_changes(g, names, errors, count);

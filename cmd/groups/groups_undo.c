@@ -15,6 +15,15 @@ struct rows {
 
 /* ---- The old offsets ------------------------------------------------------------------------- */
 
+/* A missing group has no offsets, and a denied one cannot be changed either. */
+static void old_warn_unread(const struct groups *g, const struct group_view *view)
+{
+	if (view->error && view->error->kafka_error != KERR_GROUP_ID_NOT_FOUND &&
+	    view->error->kafka_error != KERR_GROUP_AUTHORIZATION_FAILED)
+		output_note(g->run, "warning: cannot read the old offsets: %s",
+			    groups_failure_text(g->arena, view->id, view->error));
+}
+
 int groups_undo_read(struct groups *g, const struct group_view *views, size_t count, bool is_dry,
 		     struct err *err)
 {
@@ -36,7 +45,13 @@ int groups_undo_read(struct groups *g, const struct group_view *views, size_t co
 	}
 	if (!query.with_offsets)
 		return 0;
-	return admin_groups_read(g->client, &query, g->old.views, count, g->arena, err);
+
+	int rc = admin_groups_read(g->client, &query, g->old.views, count, g->arena, err);
+
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		if (!views[i].error)
+			old_warn_unread(g, &g->old.views[i]);
+	return rc;
 }
 
 /* NULL if the group's offsets are unknown. */
