@@ -516,9 +516,11 @@ static int session_attempt(struct http_session *s, struct http_exchange *x, stru
 	rounds->retry_after_ms = MAX(rounds->retry_after_ms, result.retry_after_ms);
 	if (rc == E_UNREACHABLE) {
 		bool was_reached = s->has_connected || s->has_responded;
+		/* A second DELETE would report that the first has left nothing to delete. */
+		bool may_have_deleted = s->has_connected && strcmp(x->method, "DELETE") == 0;
 
 		rc = session_explain(s, x->url, result.failure, why.text, err);
-		if (c->is_patient || (was_reached && rc != E_TIMEOUT))
+		if (c->is_patient || (was_reached && rc != E_TIMEOUT && !may_have_deleted))
 			rounds->is_transient |= http_failure_is_transient(result.failure);
 		return session_mention_proxy(s, x->url, rc, err);
 	}
@@ -575,7 +577,6 @@ static int rounds_await_next(struct rounds *rounds, const struct http_config *c,
 	return 1;
 }
 
-/* A second DELETE would report that the first has left nothing to delete. */
 static bool exchange_is_repeatable(const struct http_exchange *x)
 {
 	return strcmp(x->method, "GET") == 0 || strcmp(x->method, "PUT") == 0 ||
@@ -644,6 +645,9 @@ static int session_retry(struct http_session *s, struct http_exchange *x, json_t
 			return http_session_parse(s, x, out, err);
 		if (rc == E_INTERRUPTED)
 			return rc;
+		/* A daemon waits for an outage to end, and this is none. */
+		if (rc == E_UNREACHABLE && s->config.is_patient && !rounds.is_transient)
+			return E_MALFORMED;
 
 		int next = rounds_await_next(&rounds, &s->config, x->url, err);
 

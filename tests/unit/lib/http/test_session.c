@@ -32,6 +32,7 @@ static void echo(struct http_call *call)
 {
 	unsigned status = (unsigned)strtoul(call->path + 1, NULL, 10);
 	const char *text = "{\"error_code\":7,\"message\":\"no\"}";
+	const char *retry_after = status == 429 ? "3600" : "1";
 
 	if (request_count++ < limited_count)
 		status = 429;
@@ -42,7 +43,7 @@ static void echo(struct http_call *call)
 				    STR(call->body));
 	http_call_respond(call, status ? status : 200, str_of(text));
 	http_call_add_header(call, "Location", "/moved");
-	http_call_add_header(call, "Retry-After", status == 429 ? "1" : NULL);
+	http_call_add_header(call, "Retry-After", status == 429 ? retry_after : NULL);
 }
 
 static void reject(struct http_call *call, unsigned status, const char *message)
@@ -160,9 +161,16 @@ static void retry_after_is_obeyed_within_the_timeout(void **state UNUSED)
 	assert_true(clock_mono_ms() - start_ms >= 2000);
 
 	request_count = limited_count = 0;
-	call((struct http_config){.urls = url, .timeout_ms = 1000}, "/429", E_UNREACHABLE);
+	call((struct http_config){.urls = url, .timeout_ms = 60000}, "/429", E_UNREACHABLE);
 	call((struct http_config){.urls = url, .is_patient = true}, "/429", E_UNREACHABLE);
 	assert_int_equal(request_count, 2);
+}
+
+static void a_permanent_failure_is_no_outage_to_a_daemon(void **state UNUSED)
+{
+	call((struct http_config){.urls = url, .is_patient = true}, "/501", E_MALFORMED);
+	call((struct http_config){.urls = url, .is_patient = true}, "/500", E_UNREACHABLE);
+	call((struct http_config){.urls = url}, "/501", E_UNREACHABLE);
 }
 
 static int attempts_of(const char *method, const char *path)
@@ -293,6 +301,7 @@ int main(void)
 		cmocka_unit_test(fetch_requires_status_200_and_a_body_that_fits),
 		cmocka_unit_test(an_unavailable_address_fails_over),
 		cmocka_unit_test(retry_after_is_obeyed_within_the_timeout),
+		cmocka_unit_test(a_permanent_failure_is_no_outage_to_a_daemon),
 		cmocka_unit_test(a_request_is_repeated_only_if_that_is_safe),
 		cmocka_unit_test(a_connect_timeout_fails_over),
 		cmocka_unit_test(fetch_hides_the_password_of_a_url),
