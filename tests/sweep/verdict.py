@@ -10,13 +10,12 @@ from faults import LOST, Fault
 
 WRONG_PASSWORD = "wrong-password"
 KILLED = "killed-broker"
+STATUS_NOT_FOUND = 5
 STATUS_MAX = 8
 
 # Members and texts that differ between any two runs.
 VARYING = (r"\.(time|timestamp|milliseconds|seconds|\w+Ms|requests|coordinator|topicId)$"
            r"|\.(events|freeBytes|usableBytes)\b|quorum.*(Offset|Watermark|lag)")
-# Not compared: the previous offsets of a changed group are omitted where they cannot be read.
-OPTIONAL = r"\.oldOffset"
 MASKS = [
     (r"x\d{5}", "@"),
     (r"127\.0\.0\.1:\d+( via [\d.]+:\d+)?", "ADDRESS"),
@@ -77,7 +76,7 @@ class Outcome:
 
     def members(self, *ignored):
         """Counts each (path, value). A line that is not JSON is one member."""
-        patterns = [re.compile(pattern) for pattern in (VARYING, OPTIONAL, *ignored) if pattern]
+        patterns = [re.compile(pattern) for pattern in (VARYING, *ignored) if pattern]
         return collections.Counter(
             (path, value) for stream in ("out", "err", "effect")
             for path, value in leaves(stream, parse(mask(getattr(self, stream))))
@@ -92,6 +91,9 @@ def may_change(case, fault, outcome):
     if case.is_sampled:
         return True
     if fault.failure != LOST or not case.unrepeatable:
+        return False
+    # A deletion that was repeated has found its own work done.
+    if outcome.status == STATUS_NOT_FOUND:
         return False
     # The connection may have carried the unrepeatable request behind the one that failed.
     return fault.request in case.unrepeatable.split() or "the outcome is unknown" in outcome.err
