@@ -41,3 +41,17 @@ teardown()
 	[ "$(timeout 120 "$KAVKA_BIN" consumer -b "$BROKER" "$T" --from-beginning --max-messages 1 \
 		--value-format avro --registry "$address")" = '"line"' ]
 }
+
+@test "errors: a tolerant task fails at its retry timeout, and at a URL that cannot work" {
+	local source=(connector.class=FileStreamSource "file=$PWD/in" "topic=$T" errors.tolerance=all
+		value.converter=AvroConverter value.converter.max.retries=0)
+	local url=value.converter.schema.registry.url=http://127.0.0.1
+
+	echo line >in
+	worker_start w standalone
+	connector_put limited "${source[@]}" "$url:$("$support_dir/free-ports" 1)" \
+		errors.retry.timeout=100
+	connector_put malformed "${source[@]}" "$url:80811"
+	await_state limited RUNNING FAILED
+	await_state malformed RUNNING FAILED
+}

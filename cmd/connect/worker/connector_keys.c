@@ -40,7 +40,7 @@ const struct config_def connector_common_keys[] = {
 const struct config_def connector_error_keys[] = {
 	{"errors.retry.timeout", CONFIG_TYPE_LONG, "0",
 	 .doc = "For how many milliseconds a transient failure of a converter is retried; -1 means "
-		"no limit, as does errors.tolerance=all."},
+		"no limit, as does 0 with errors.tolerance=all."},
 	{"errors.retry.delay.max.ms", CONFIG_TYPE_LONG, "60000",
 	 .doc = "The maximum delay between retries."},
 	{"errors.tolerance", CONFIG_TYPE_STRING, "none", .valid = CONFIG_ENUM("none|all"),

@@ -88,6 +88,9 @@ int pipeline_init(struct pipeline *pipeline, struct worker_task *task, struct er
 		.logs_errors = connect_config_bool(errors, "errors.log.enable"),
 		.logs_records = connect_config_bool(errors, "errors.log.include.messages"),
 	};
+	/* A tolerant task is meant to keep running, so by default it waits out an outage. */
+	if (pipeline->is_tolerant && pipeline->retry_timeout_ms == 0)
+		pipeline->retry_timeout_ms = -1;
 	arena_init(&pipeline->arena);
 	return pipeline_open_stages(pipeline, err);
 }
@@ -131,6 +134,9 @@ static int pipeline_classify(struct pipeline *pipeline, int rc, const char *stag
 {
 	struct record_failure *failure = &pipeline->failure;
 
+	/* An outage says nothing of the record, so it must not end in skipping it. */
+	if (pipeline->is_tolerant && (rc == E_TIMEOUT || rc == E_UNREACHABLE))
+		rc = E_INVALID;
 	if (rc != E_MALFORMED && rc != E_TOO_LARGE && rc != E_TIMEOUT && rc != E_UNREACHABLE)
 		return err_set(err, rc, "%s: %s", class_name, err_message(&failure->err));
 	failure->stage = stage;
@@ -176,9 +182,8 @@ static int conversion_retry(struct pipeline *pipeline, const struct conversion *
 	int64_t start_ms = clock_mono_ms();
 
 	for (unsigned attempt = 1; rc == E_TIMEOUT || rc == E_UNREACHABLE; attempt++) {
-		/* An outage says nothing of the record, so it must not end in skipping it. */
 		int64_t left_ms =
-			pipeline->retry_timeout_ms < 0 || pipeline->is_tolerant
+			pipeline->retry_timeout_ms < 0
 				? INT64_MAX
 				: pipeline->retry_timeout_ms - (clock_mono_ms() - start_ms);
 
