@@ -128,7 +128,7 @@ static int google_impersonate(const char *json, struct arena *arena, struct goog
 		.body = str_of(arena_printf(arena, "{\"scope\":[\"" SCOPE "\"],\"delegates\":%s}",
 					    delegates ? delegates : "[]")),
 	};
-	int rc = credential_fetch(&request, arena, &body, err);
+	int rc = bearer_token_send(&access->token, &request, arena, &body, err);
 
 	access->email = arena_strndup(arena, slash + 1, strcspn(slash + 1, ":"));
 	if (rc == E_AUTH)
@@ -233,6 +233,7 @@ static int google_fetch(void *ctx, struct arena *arena, struct bearer_token *tok
 		return err_set(err, E_NOT_FOUND,
 			       "no Google credentials (run gcloud auth application-default login; "
 			       "on Google Cloud, set kavka.sasl.instance.metadata=true)");
+	token->backoff_ms = access.token.backoff_ms;
 	if (rc < 0)
 		return rc;
 	return google_wrap(&access, arena, token, err);

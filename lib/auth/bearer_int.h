@@ -14,6 +14,7 @@ struct bearer_token {
 	int64_t expires_ms; /* wall clock; 0: unknown */
 	bool is_jwt;
 	const char *id_token; /* OpenID Connect's, or NULL */
+	int64_t backoff_ms;   /* after a transient failure: how long to send no request */
 };
 
 /* Gives a new token in `arena`, which lasts for this call. */
@@ -29,6 +30,9 @@ struct bearer *bearer_cached(bearer_fetch_fn *fetch, void *ctx, struct arena *ar
 MUST_USE int bearer_token_parse(struct bearer_token *token, const char *text, struct arena *arena,
 				struct err *err);
 
+/* credential_fetch(), which also sets the token's `backoff_ms`. */
+MUST_USE int bearer_token_send(struct bearer_token *token, const struct http_request *request,
+			       struct arena *arena, const char **body, struct err *err);
 /* Sends a token request and parses the response. The errors of credential_fetch(). */
 MUST_USE int bearer_token_request(struct bearer_token *token, const struct http_request *request,
 				  struct arena *arena, struct err *err);

@@ -6,11 +6,18 @@
 #include "base/clock.h"
 #include "base/redact.h"
 #include "base/say.h"
+#include "http/transient.h"
 
+#include <poll.h>
 #include <stdlib.h>
 
 /* Keeps the conversion to milliseconds from overflowing. */
 #define SECONDS_MAX 1e12
+/* Retry-After is kept within these bounds. */
+#define BACKOFF_MS_MIN 100
+#define BACKOFF_MS_MAX 60000
+/* The first token is awaited no longer, because the caller's thread is blocked meanwhile. */
+#define FIRST_BACKOFF_MS_MAX 3000
 
 struct bearer_cache {
 	struct bearer bearer;
@@ -20,6 +27,9 @@ struct bearer_cache {
 	char *text; /* reused, so that the arena does not grow with each refresh */
 	size_t text_cap;
 	int64_t refresh_ms, expires_ms;
+	bool has_fetched;
+	int64_t retry_at_ms; /* monotonic; until then `failure` is repeated without a request */
+	struct err failure;
 };
 
 static int64_t seconds_to_ms(double seconds)
@@ -66,11 +76,28 @@ int bearer_token_parse(struct bearer_token *token, const char *text, struct aren
 	return 0;
 }
 
+int bearer_token_send(struct bearer_token *token, const struct http_request *request,
+		      struct arena *arena, const char **body, struct err *err)
+{
+	struct http_request attempt = *request;
+	struct http_result result = {0};
+
+	attempt.result = &result;
+
+	int rc = credential_fetch(&attempt, arena, body, err);
+
+	if (http_status_is_transient(result.status) || result.failure == HTTP_FAILURE_CLOSED)
+		token->backoff_ms = MAX(result.retry_after_ms, BACKOFF_MS_MIN);
+	if (request->result)
+		*request->result = result;
+	return rc;
+}
+
 int bearer_token_request(struct bearer_token *token, const struct http_request *request,
 			 struct arena *arena, struct err *err)
 {
 	const char *body;
-	int rc = credential_fetch(request, arena, &body, err);
+	int rc = bearer_token_send(token, request, arena, &body, err);
 
 	if (rc < 0)
 		return rc;
@@ -78,14 +105,38 @@ int bearer_token_request(struct bearer_token *token, const struct http_request *
 	return rc < 0 ? err_add(err, rc, "%s", redact_urls(arena, request->url)) : 0;
 }
 
+/* Connections retry their logins, but some clients need the first token before they connect. */
+static int cache_fetch(struct bearer_cache *cache, struct arena *arena, struct bearer_token *token,
+		       struct err *err)
+{
+	while (clock_mono_ms() >= cache->retry_at_ms) {
+		bool is_first = !cache->has_fetched;
+
+		*token = (struct bearer_token){0};
+		cache->has_fetched = true;
+		cache->failure = (struct err){0};
+
+		int rc = cache->fetch(cache->ctx, arena, token, &cache->failure);
+
+		if (rc == 0)
+			return 0;
+		cache->failure.code = rc;
+		cache->retry_at_ms = clock_mono_ms() + MIN(token->backoff_ms, BACKOFF_MS_MAX);
+		if (!is_first || token->backoff_ms == 0 || token->backoff_ms > FIRST_BACKOFF_MS_MAX)
+			break;
+		poll(NULL, 0, (int)token->backoff_ms);
+	}
+	return err_set(err, cache->failure.code, "%s", err_message(&cache->failure));
+}
+
 static int cache_refresh(struct bearer_cache *cache, struct err *err)
 {
-	struct bearer_token token;
+	struct bearer_token token = {.text = ""};
 	struct arena scratch;
 
 	arena_init(&scratch);
 
-	int rc = cache->fetch(cache->ctx, &scratch, &token, err);
+	int rc = cache_fetch(cache, &scratch, &token, err);
 
 	if (rc == 0) {
 		size_t size = strlen(token.text) + 1;

@@ -94,7 +94,7 @@ class Server(socketserver.ThreadingTCPServer):
 
 
 class Web(http.server.BaseHTTPRequestHandler):
-    """Serves server.routes, which maps "METHOD PATH" to a body or to a status and a body.
+    """Serves server.routes, which maps "METHOD PATH" to a body or to (status, body, *headers).
     A list of those is served in order, and its last one repeatedly."""
 
     def respond(self):
@@ -104,9 +104,11 @@ class Web(http.server.BaseHTTPRequestHandler):
         route = self.server.routes.get(f"{self.command} {self.path}", (404, ""))
         if isinstance(route, list):
             route = route.pop(0) if len(route) > 1 else route[0]
-        status, body = route if isinstance(route, tuple) else (200, route)
+        status, body, *headers = route if isinstance(route, tuple) else (200, route)
         body = (body if isinstance(body, str) else json.dumps(body)).encode()
         self.send_response(status)
+        for name, value in headers:
+            self.send_header(name, value)
         self.send_header("Content-Length", len(body))
         self.end_headers()
         self.wfile.write(body)
