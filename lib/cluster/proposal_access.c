@@ -4,6 +4,7 @@
 
 #include "client/sasl_state.h"
 
+#include <arpa/inet.h>
 #include <string.h>
 #include <strings.h>
 
@@ -32,12 +33,24 @@ static bool principal_can_match(const char *principal)
 	return len == type_len + 1 || principal[len - 1] != '*';
 }
 
-/* Brokers compare addresses and resolve no names. */
-static bool host_can_match(const char *host)
+/* Brokers resolve no names. Except for a range, they compare the text with Java's spelling of the
+ * client's address, which never abbreviates IPv6. */
+static bool host_can_match(const char *host, struct arena *arena)
 {
-	bool is_ipv6 = strchr(host, ':') != strrchr(host, ':');
+	struct acl_range range;
+	uint16_t a[8];
 
-	return is_ipv6 || strcmp(host, "*") == 0 || host[strspn(host, "0123456789./")] == '\0';
+	if (strcmp(host, "*") == 0 || acl_range_parse(&range, str_of(host)) == 0 ||
+	    inet_pton(AF_INET, host, a) == 1)
+		return true;
+	if (inet_pton(AF_INET6, host, a) != 1)
+		return strchr(host, ':') && strchr(host, '%'); /* with a scope */
+
+	const char *spelling = arena_printf(arena, "%x", ntohs(a[0]));
+
+	for (size_t i = 1; i < ARRAY_LEN(a); i++)
+		spelling = arena_printf(arena, "%s:%x", spelling, ntohs(a[i]));
+	return strcmp(host, spelling) == 0;
 }
 
 /* A command repeats a name in the ACL of each operation. */
@@ -59,7 +72,7 @@ void proposal_judge_acl(const struct acl *acl, struct arena *arena, struct risks
 		report_once(&out->of[RISK_ACL_NAME], arena, name);
 	if (!principal_can_match(principal))
 		report_once(&out->of[RISK_ACL_PRINCIPAL], arena, principal);
-	if (!host_can_match(host))
+	if (!host_can_match(host, arena))
 		report_once(&out->of[RISK_ACL_HOST], arena, host);
 }
 

@@ -100,6 +100,9 @@ terminal()
 	says "no user: 'user:eve'" acls add pay "${deny[@]}" user:eve
 	says "address: 'localhost'" acls add pay "${deny[@]}" User:eve --deny-host localhost
 	is_silent acls add '*' --group 'a b' "${deny[@]}" Group:ops --deny-host 127.0.0.1
+	says "address: '::1'" acls add pay "${deny[@]}" User:eve --deny-host ::1
+	says "address: '127.0.0.'" acls add pay "${deny[@]}" User:eve --deny-host 127.0.0.
+	is_silent acls add pay "${deny[@]}" User:eve --deny-host 0:0:0:0:0:0:0:1 --deny-host ::1/128
 	is_silent acls add pay "${deny[@]}" 'User:*'
 	is_silent acls remove 'pay.*' --force
 	says "no such ACL" acls remove 'pay.*' --force
