@@ -721,8 +721,8 @@ static void remove_note(struct acls_command *c, const struct delete_acls_respons
 }
 
 /* A filter can fail, and so can each ACL that it matches. Returns the first error. */
-static int remove_take(struct acls_command *c, const struct delete_acls_response *response,
-		       struct err *err)
+static int remove_take(struct acls_command *c, const struct acl *resource,
+		       const struct delete_acls_response *response, struct err *err)
 {
 	int32_t removed = 0;
 	int rc = 0;
@@ -745,8 +745,10 @@ static int remove_take(struct acls_command *c, const struct delete_acls_response
 	if (rc == 0 && !c->run->is_apache && c->format != OUTPUT_JSON)
 		output_say("Removed %d ACL%s.\n", removed, removed == 1 ? "" : "s");
 	if (rc == 0 && !c->run->is_apache && removed == 0)
-		output_warn(c->run, "there is no such ACL to remove; compare its pattern "
-				    "type, operation and host with kavka acls list");
+		output_warn(c->run,
+			    "there is no such ACL to remove for '%.*s'; compare its pattern type, "
+			    "operation and host with kavka acls list",
+			    STR(resource->name));
 	return rc;
 }
 
@@ -769,7 +771,7 @@ static int remove_all(struct acls_command *c, const struct wanted *items, size_t
 	for (size_t i = 0; i < count; i++) {
 		struct err why = {0};
 		bool has_failed = admin_batch_await(&c->batch, calls[i], &why) < 0 ||
-				  remove_take(c, calls[i]->response, &why) < 0;
+				  remove_take(c, &items[i].resource, calls[i]->response, &why) < 0;
 
 		if (has_failed && rc == 0) {
 			*err = why;

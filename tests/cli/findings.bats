@@ -105,7 +105,7 @@ terminal()
 	is_silent acls add pay "${deny[@]}" User:eve --deny-host 0:0:0:0:0:0:0:1 --deny-host ::1/128
 	is_silent acls add pay "${deny[@]}" 'User:*'
 	is_silent acls remove 'pay.*' --force
-	says "no such ACL" acls remove 'pay.*' --force
+	says "no such ACL to remove for 'pay.*';" acls remove pay 'pay.*' --force
 }
 
 @test "findings: likely typos get a note" {
