@@ -530,6 +530,9 @@ int groups_delete_offsets(void *ctx, struct err *err)
 	}
 	if (failed)
 		g->exit_code = done ? EXIT_PARTIAL : EXIT_FAILED;
+	else if (done && groups_undo_is_noop(g, &change))
+		output_warn(g->run, "group %.*s has no such offsets; see kavka groups describe",
+			    STR(group));
 	if (g->format == OUTPUT_JSON) {
 		offsets_print_json(g, group, items, count);
 		return 0;

@@ -143,6 +143,11 @@ static struct rows rows_changed(const struct groups *g, const struct group_commi
 	return rows;
 }
 
+bool groups_undo_is_noop(const struct groups *g, const struct group_commit *change)
+{
+	return old_view(g, change->group) && rows_changed(g, change, 1).count == 0;
+}
+
 /* The commits that the changes replace. */
 static struct rows rows_replaced(const struct groups *g, const struct group_commit *changes,
 				 size_t count)

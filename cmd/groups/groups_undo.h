@@ -23,6 +23,8 @@ struct reset_row groups_undo_row(const struct groups *g, struct str group,
  * Partition -1 is a whole topic, and NULL the whole group. */
 struct group_commit groups_undo_deletion(const struct groups *g, struct str group,
 					 const struct position *items, size_t count);
+/* False also if the group's offsets could not be read. */
+bool groups_undo_is_noop(const struct groups *g, const struct group_commit *change);
 
 void groups_undo_save(struct groups *g, const struct group_commit *changes, size_t count);
 void groups_undo_record(struct groups *g, const struct group_commit *changes, size_t count);

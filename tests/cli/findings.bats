@@ -92,6 +92,13 @@ terminal()
 	out_has "did you mean log.roll.ms?"
 }
 
+@test "findings: deleting offsets that the group does not have" {
+	kavka topics create "$T" "$T-other" -p 2 --wait
+	kavka groups reset "$T" -t "$T:0" --to-earliest --execute
+	says "group $T has no such offsets" groups delete-offsets "$T" -t "$T-other"
+	is_silent groups delete-offsets "$T" -t "$T"
+}
+
 @test "findings: ACLs that match nothing" {
 	local deny=(--operation Read --operation Describe --deny-principal)
 
