@@ -59,7 +59,7 @@ terminal()
 	wait_for 60 is_silent topics delete "$T" --dry-run
 	kavka groups reset "$T" -t "$T" --to-offset 4 --execute
 	says "about 6 in $T for group $T" topics delete "$T" --dry-run
-	says "about 6 in $T for group $T" topics delete "$T"
+	says "about 6 in $T for group $T" topics delete "$T" --quiet
 }
 
 @test "findings: a cleanup.policy warns only if it can delete records" {

@@ -63,12 +63,9 @@ int risks_warn(const struct run *run, struct client *client, const struct propos
 
 		if (!text)
 			continue;
-
-		bool will_ask = risks_is_harm(&risks, risk) && confirm_is_possible() &&
-				guard_add_warning(client);
-
-		if (will_ask || !output_is_quiet())
-			output_warn(run, "%s", text);
+		output_warn(run, "%s", text);
+		if (risks_is_harm(&risks, risk) && confirm_is_possible())
+			guard_add_warning(client);
 	}
 	return 0;
 }

@@ -67,12 +67,10 @@ bool guard_is_active(struct client *c)
 	return guard_is_read_only(c) || guard_needs_confirmation(c);
 }
 
-bool guard_add_warning(struct client *c)
+void guard_add_warning(struct client *c)
 {
-	if (!guard_needs_confirmation(c))
-		return false;
-	c->protection->has_warning = true;
-	return true;
+	if (guard_needs_confirmation(c))
+		c->protection->has_warning = true;
 }
 
 bool guard_may_ask(struct client *c, const struct call *call)

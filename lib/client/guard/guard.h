@@ -59,8 +59,8 @@ bool guard_is_active(struct client *c);
 /* Whether it would refuse every change, as far as the metadata shows so far. */
 bool guard_is_read_only(struct client *c);
 /* Makes the next change need a confirmation even if it is no loss, because the user is being warned
- * of it. False if the cluster needs no confirmations. */
-bool guard_add_warning(struct client *c);
+ * of it. */
+void guard_add_warning(struct client *c);
 
 /* The following let a command of several steps be refused, or ask, before its first change. They
  * may wait for brokers. 0, E_AUTH, or the error of a call. */
