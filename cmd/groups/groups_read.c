@@ -542,7 +542,7 @@ static int search_finish(struct groups *g, struct admin_batch *batch, struct cal
 	g->has_searched = true;
 	g->is_visible_only = hidden_are_possible(&hidden);
 	if (hidden.count > 0)
-		output_note(g->run, "warning: %s any offsets in %s, which ACLs hide",
+		output_warn(g->run, "%s any offsets in %s, which ACLs hide",
 			    verb_is(g->run, "delete") ? "cannot save" : "leaving out",
 			    hidden_text(&hidden));
 	else if (hidden_warning(&hidden))

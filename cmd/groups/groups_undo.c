@@ -20,7 +20,7 @@ static void old_warn_unread(const struct groups *g, const struct group_view *vie
 {
 	if (view->error && view->error->kafka_error != KERR_GROUP_ID_NOT_FOUND &&
 	    view->error->kafka_error != KERR_GROUP_AUTHORIZATION_FAILED)
-		output_note(g->run, "warning: cannot read the old offsets: %s",
+		output_warn(g->run, "cannot read the old offsets: %s",
 			    groups_failure_text(g->arena, view->id, view->error));
 }
 
