@@ -107,7 +107,7 @@ static const struct opt producer_opts[] = {
 		 "send time."},
 	{"input", OPT_STRING, AT(input), .arg = "format", .complete = COMPLETE_WORDS,
 	 .words = INPUT_WORDS, .flags = OPT_OWN,
-	 .summary = "text, json, json-array, csv, hex, base64 or file",
+	 .summary = "text, json, json-array, csv, hex, base64, file",
 	 .help = "The format of standard input: lines of text, or of JSON, hex or base64 as the "
 		 "consumer prints them; json-array sends each element of an array; csv makes a "
 		 "JSON object of each row; file sends all input unchanged as one record."},
