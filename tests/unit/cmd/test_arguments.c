@@ -54,7 +54,8 @@ static void test_replica_assignment(void **state)
 	assert_string_equal(assignment_of("1:2,1"),
 			    "Partition 1 has different replication factor: [1]");
 	assert_string_equal(assignment_of("1,x"), "For input string: \"x\"");
-	assert_string_equal(assignment_of("1,"), "For input string: \"\"");
+	assert_string_equal(assignment_of("1,"), "1;");
+	assert_string_equal(assignment_of("1,,2"), "For input string: \"\"");
 }
 
 static int file_of(const char *text, bool one_group, struct reset_file *file)

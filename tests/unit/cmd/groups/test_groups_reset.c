@@ -4,6 +4,7 @@
 
 #define bounds_find_time fake_bounds_find_time
 #define admin_groups_commit fake_admin_groups_commit
+#define groups_undo_read fake_groups_undo_read
 #define streams_internal_topics fake_streams_internal_topics
 #define streams_delete_topics fake_streams_delete_topics
 /* NOLINTNEXTLINE(bugprone-suspicious-include) */
@@ -27,6 +28,12 @@ int fake_admin_groups_commit(struct client *c UNUSED, struct group_commit *commi
 			     size_t count UNUSED, struct err *err UNUSED)
 {
 	commits->offsets->error = commit_error;
+	return 0;
+}
+
+int fake_groups_undo_read(struct groups *g UNUSED, const struct group_view *views UNUSED,
+			  size_t count UNUSED, bool is_dry UNUSED, struct err *err UNUSED)
+{
 	return 0;
 }
 
