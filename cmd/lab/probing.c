@@ -140,15 +140,25 @@ static int64_t ready_ms(const struct lab *lab)
 	return READY_MS;
 }
 
-static int ready_failed(const struct lab *lab, int id, const struct node_status *n, struct err *err)
+static const char *node_log_hint(const struct lab *lab, const struct lab_node *node)
 {
-	const char *log = lab_log_hint(lab, lab_node_path(lab, id, "log"));
+	return lab_log_hint(lab, lab_node_path(lab, node->id, "log"));
+}
 
-	if (n->pid <= 0)
-		return err_set(err, E_CLOSED, "node %d exited during startup: %s", id, log);
-	return err_set(err, E_TIMEOUT,
-		       "node %d is running, but lacks some brokers in its metadata after %d s: %s",
-		       id, (int)(ready_ms(lab) / 1000), log);
+/* All of them: the node that is being probed may be waiting for one that has exited. */
+static int nodes_check_running(const struct lab *lab, uint64_t nodes, struct err *err)
+{
+	struct lab_status status;
+	int rc = ask_status(lab, &status, err);
+
+	for (unsigned i = 0; i < lab->node_count && rc == 0; i++) {
+		const struct lab_node *node = &lab->nodes[i];
+
+		if (nodes & END_BIT(node->end) && status.nodes[node->end].pid <= 0)
+			rc = err_set(err, E_CLOSED, "node %d exited during startup: %s", node->id,
+				     node_log_hint(lab, node));
+	}
+	return rc;
 }
 
 int probe_until_ready(const struct lab *lab, uint64_t nodes, uint64_t brokers, struct err *err)
@@ -162,13 +172,16 @@ int probe_until_ready(const struct lab *lab, uint64_t nodes, uint64_t brokers, s
 		if (!(nodes & END_BIT(node->end)))
 			continue;
 		while (!node_is_ready(lab, node, brokers)) {
-			struct lab_status status;
-			int rc = ask_status(lab, &status, err);
+			int rc = nodes_check_running(lab, nodes, err);
 
 			if (rc < 0)
 				return rc;
-			if (status.nodes[node->end].pid <= 0 || clock_mono_ms() >= until_ms)
-				return ready_failed(lab, node->id, &status.nodes[node->end], err);
+			if (clock_mono_ms() >= until_ms)
+				return err_set(err, E_TIMEOUT,
+					       "node %d is running, but lacks some brokers in its "
+					       "metadata after %d s: %s",
+					       node->id, (int)(ready_ms(lab) / 1000),
+					       node_log_hint(lab, node));
 			probe_pause(attempt_count++);
 		}
 	}

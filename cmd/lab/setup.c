@@ -84,20 +84,24 @@ static int port_reserve(void)
 	return ntohs(addr.sin_port);
 }
 
+/* A stopped lab's ports look free. Two labs overlap far less often with consecutive ports than with
+ * scattered ones, so only the first is random. */
 int setup_any_port(const struct lab *lab)
 {
-	uint8_t random[2];
-	int port;
+	static int port;
+	uint16_t random;
 
 	if (lab->is_temporary)
 		return port_reserve();
-	rng_system(random, sizeof(random));
-	port = PORT_LOW + (random[0] << 8 | random[1]) % (PORT_HIGH - PORT_LOW);
+	if (!port) {
+		rng_system(&random, sizeof(random));
+		port = PORT_LOW + random % (PORT_HIGH - PORT_LOW);
+	}
 	for (int i = 0; i < PORT_TRIES; i++) {
+		port = port + 1 < PORT_HIGH ? port + 1 : PORT_LOW;
 		/* Only without SO_REUSEADDR does bind() see another lab's reservation. */
 		if (!port_is_ours(lab, port) && port_can_bind(port, false))
 			return port;
-		port = port + 1 < PORT_HIGH ? port + 1 : PORT_LOW;
 	}
 	return 0;
 }

@@ -43,7 +43,7 @@ disturb()
 		kavka lab start 1
 		;;
 	5)
-		kavka lab down
+		lab_suspend "$XDG_STATE_HOME/kavka/labs/lab"
 		kavka lab up
 		;;
 	esac

@@ -153,6 +153,12 @@ nodes_see()
 	done
 }
 
+# lab_suspend DIR [ARGUMENT...]: `kavka lab down`, for the lab in DIR that the test starts again.
+lab_suspend()
+{
+	"$support_dir/keep-lab-ports" $$ "$1" "$KAVKA_BIN" lab down "${@:2}" 3>&-
+}
+
 # The whole of a failed `run`, for whoever reads the log. It succeeds: write `|| { show; false; }`.
 show()
 {

@@ -111,7 +111,7 @@ refused()
 	wait_for 60 client consumer-1 ".records > $count + 20"
 
 	pid=$(client producer-1 .pid)
-	kavka lab down
+	lab_suspend "$XDG_STATE_HOME/kavka/labs/lab"
 	has_exited "$pid"
 	refused 5 "is not running (kavka lab up"
 	kavka lab up

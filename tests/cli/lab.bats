@@ -390,7 +390,7 @@ both_see_both()
 	servers=$(kavka profile show)
 	[ "$(kavka profile current)" = "$T" ]
 	echo kept | kavka producer --topic "$T"
-	run -0 lab down --name "$T"
+	run -0 lab_suspend "$XDG_STATE_HOME/kavka/labs/$T" --name "$T"
 	out_has "its data is kept in $XDG_STATE_HOME/kavka/labs/$T"
 	[ "$(kavka profile current)" = "mine$T" ]
 	run -5 --separate-stderr kavka lab stop 1 --name "$T"
@@ -406,6 +406,24 @@ both_see_both()
 	kavka profile use lab
 }
 
+@test "lab up: reports the node that cannot start, not one that waits for it" {
+	local port
+
+	lab up --name "$T" --port 0 --no-profile --quiet
+	lab_suspend "$XDG_STATE_HOME/kavka/labs/$T" --name "$T"
+	port=$(sed -n 's/^node\.3\.client=.*://p' "$XDG_STATE_HOME/kavka/labs/$T/lab.properties")
+	python3 -c 'import signal, socket, sys
+server = socket.create_server(("127.0.0.1", int(sys.argv[1])))
+open(sys.argv[2], "w").close()
+signal.pause()' "$port" "$BATS_TEST_TMPDIR/taken" 3>&- &
+	follower=$!
+	wait_for 60 test -e "$BATS_TEST_TMPDIR/taken"
+	run ! --separate-stderr lab up --name "$T" --no-profile
+	err_has "node 3 exited during startup"
+	grep -i "$port.*in use" "${stderr##* see }"
+	lab reset --name "$T" --quiet
+}
+
 @test "lab: several, in directories with long names; a node that dies, an agent that dies" {
 	local dir long pid
 
@@ -419,9 +437,10 @@ both_see_both()
 	wait_for 30 died
 	lab start --dir "$dir" --quiet
 	pid=$(lab ps --dir "$dir" --json | jq .pid)
-	kill -KILL "$(sed -n 's/.*, pid //p' "$dir/agent.log" | tail -n 1)"
-	ended() { ! kill -0 "$pid"; }
-	wait_for 30 ended
+	# shellcheck disable=SC2016  # for the inner shell
+	"$support_dir/keep-lab-ports" $$ "$dir" \
+		sh -c 'kill -KILL "$0" && while kill -0 "$1"; do sleep 0.1; done' \
+		"$(sed -n 's/.*, pid //p' "$dir/agent.log" | tail -n 1)" "$pid" 3>&-
 	run -0 --separate-stderr lab ps --dir "$dir"
 	err_has "is not running"
 	lab up --dir "$dir" --no-profile --quiet

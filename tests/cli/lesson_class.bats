@@ -99,7 +99,9 @@ command_of()
 }
 
 @test "class lesson: progress is kept while the lab is down" {
-	as teacher lab down
+	XDG_STATE_HOME=$BATS_FILE_TMPDIR/teacher/state \
+		XDG_CONFIG_HOME=$BATS_FILE_TMPDIR/teacher/config \
+		lab_suspend "$BATS_FILE_TMPDIR/teacher/state/kavka/labs/lab"
 	run -0 as student01 lab lesson topics --step 4 --check --answer 3
 	out_has "the lab, or a part of it, cannot be reached"
 	as teacher lab up

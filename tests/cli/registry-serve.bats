@@ -445,7 +445,7 @@ serve_compacted()
 	"$KAVKA_BIN" lab up 1 --dir "$BATS_TEST_TMPDIR/lab" --port 0 --secure --registry 3>&-
 	echo '"int"' >int.avsc
 	"$KAVKA_BIN" registry register s int.avsc
-	"$KAVKA_BIN" lab down --dir "$BATS_TEST_TMPDIR/lab"
+	lab_suspend "$BATS_TEST_TMPDIR/lab" --dir "$BATS_TEST_TMPDIR/lab"
 	"$KAVKA_BIN" lab up --dir "$BATS_TEST_TMPDIR/lab" 3>&-
 	[ "$("$KAVKA_BIN" registry list)" = s ]
 }
