@@ -27,6 +27,8 @@ SETTINGS = {
     "transaction.state.log.num.partitions": "4",
     "group.initial.rebalance.delay.ms": "0",
     "broker.session.timeout.ms": "3000",
+    # A node exits after this time without a quorum, and killed JVMs can take longer to form one.
+    "initial.broker.registration.timeout.ms": "600000",
     "broker.heartbeat.interval.ms": "500",
     "replica.lag.time.max.ms": "4000",
     "replica.socket.timeout.ms": "5000",
