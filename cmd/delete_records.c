@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text_file.h"
+#include "base/topic_partition.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_configs.h"
 #include "range/bounds.h"
@@ -139,13 +140,7 @@ static int file_item(struct arena *a, const json_t *json, struct position *out, 
 	return 0;
 }
 
-static int position_cmp(const void *a, const void *b)
-{
-	const struct position *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
-
-	return order ? order : x->partition < y->partition ? -1 : x->partition > y->partition;
-}
+ASSERT_TOPIC_PARTITION(struct position);
 
 static int file_items(struct arena *a, const json_t *json, struct position **out, size_t *count,
 		      struct err *err)
@@ -166,9 +161,9 @@ static int file_items(struct arena *a, const json_t *json, struct position **out
 		if (rc < 0)
 			return rc;
 	}
-	qsort(*out, *count, sizeof(**out), position_cmp);
+	qsort(*out, *count, sizeof(**out), topic_partition_order);
 	for (size_t i = 1; i < *count; i++) {
-		if (position_cmp(&(*out)[i - 1], &(*out)[i]) == 0)
+		if (topic_partition_order(&(*out)[i - 1], &(*out)[i]) == 0)
 			return err_set(err, E_INVALID,
 				       "Offset json file contains duplicate topic partitions: "
 				       "%.*s-%d",
@@ -360,11 +355,11 @@ static int topics_read(struct run *run, const struct delete_records_args *args, 
 							   : (int32_t)wanted[i],
 				.leader_epoch = -1};
 	}
-	qsort(*out, found, sizeof(**out), position_cmp);
+	qsort(*out, found, sizeof(**out), topic_partition_order);
 	/* ListOffsets refuses a partition that is named twice. */
 	*count = 0;
 	for (size_t i = 0; i < found; i++)
-		if (*count == 0 || position_cmp(&(*out)[*count - 1], &(*out)[i]) != 0)
+		if (*count == 0 || topic_partition_order(&(*out)[*count - 1], &(*out)[i]) != 0)
 			(*out)[(*count)++] = (*out)[i];
 	rc = before_parse(run, args->before, &before, err);
 	if (rc == 0)
@@ -531,7 +526,7 @@ static void delete_take_topic(struct deletion *d,
 		const struct delete_records_response_partition_result *p = &topic->partitions[i];
 		struct position key = {.topic = topic->name, .partition = p->partition_index};
 		const struct position *item =
-			bsearch(&key, d->items, d->count, sizeof(key), position_cmp);
+			bsearch(&key, d->items, d->count, sizeof(key), topic_partition_order);
 
 		if (!item)
 			continue;

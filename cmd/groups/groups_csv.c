@@ -116,7 +116,7 @@ size_t reset_file_take(struct reset_file *file, struct str group, struct arena *
 				     .offset = file->rows[i]->offset,
 				     .leader_epoch = -1};
 
-		if (count == 0 || position_cmp(&items[count - 1], &p) != 0)
+		if (count == 0 || topic_partition_order(&items[count - 1], &p) != 0)
 			count++;
 		items[count - 1] = p;
 	}

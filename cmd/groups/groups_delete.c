@@ -336,8 +336,8 @@ static void delete_take(const struct offset_delete_response *response, struct po
 			struct position wanted = {.topic = topic->name,
 						  .partition =
 							  topic->partitions[p].partition_index};
-			struct position *found =
-				bsearch(&wanted, items, count, sizeof(*items), position_cmp);
+			struct position *found = bsearch(&wanted, items, count, sizeof(*items),
+							 topic_partition_order);
 
 			if (found)
 				found->error = topic->partitions[p].error_code;

@@ -10,6 +10,7 @@
 #include "cmd/cli/verb.h"
 #include "cmd/groups/groups_print.h"
 
+#include "base/topic_partition.h"
 #include "client/admin/admin_group.h"
 #include "client/admin/peek.h"
 #include "client/partition_index.h"
@@ -286,7 +287,6 @@ verb_fn groups_reset, groups_delete, groups_delete_offsets;
 /* --describe --watch: until it is interrupted, or stdout is closed. */
 MUST_USE int groups_run_watch(struct groups *g, struct err *err);
 
-int position_cmp(const void *a, const void *b); /* by topic, partition */
 /* Sorts them and drops repeated partitions; returns how many are left. */
 size_t positions_sort_unique(struct position *items, size_t count);
 

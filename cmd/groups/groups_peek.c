@@ -64,13 +64,7 @@ static int peeking_init_decoding(struct peeking *k, struct err *err)
 
 /* ---- Reading ------------------------------------------------------------------------------ */
 
-static int row_order(const void *left, const void *right)
-{
-	const struct group_partition *a = left, *b = right;
-	int order = str_cmp(a->topic, b->topic);
-
-	return order ? order : (a->partition > b->partition) - (a->partition < b->partition);
-}
+ASSERT_TOPIC_PARTITION(struct group_partition);
 
 /* Keeps the partitions that --topic names. */
 static int peeking_select(struct peeking *k, struct group_partition *rows, struct err *err)
@@ -86,7 +80,7 @@ static int peeking_select(struct peeking *k, struct group_partition *rows, struc
 		const struct position key = {.topic = rows[i].topic,
 					     .partition = rows[i].partition};
 
-		if (bsearch(&key, wanted, count, sizeof(key), position_cmp))
+		if (bsearch(&key, wanted, count, sizeof(key), topic_partition_order))
 			rows[kept++] = rows[i];
 	}
 	k->view.partition_count = kept;
@@ -116,7 +110,7 @@ static int peeking_read(struct peeking *k, struct err *err)
 
 	struct group_partition *rows = (struct group_partition *)view->partitions;
 
-	qsort(rows, view->partition_count, sizeof(*rows), row_order);
+	qsort(rows, view->partition_count, sizeof(*rows), topic_partition_order);
 	if (g->args->topics.count > 0)
 		rc = peeking_select(k, rows, err);
 	else

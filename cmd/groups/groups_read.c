@@ -182,21 +182,15 @@ int groups_read(struct groups *g, struct str id, struct group_view *out, struct 
 
 /* ---- Offsets ------------------------------------------------------------------------------ */
 
-int position_cmp(const void *a, const void *b)
-{
-	const struct position *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
-
-	return order ? order : x->partition < y->partition ? -1 : x->partition > y->partition;
-}
+ASSERT_TOPIC_PARTITION(struct position);
 
 size_t positions_sort_unique(struct position *items, size_t count)
 {
 	size_t kept = 0;
 
-	qsort(items, count, sizeof(*items), position_cmp);
+	qsort(items, count, sizeof(*items), topic_partition_order);
 	for (size_t i = 0; i < count; i++)
-		if (kept == 0 || position_cmp(&items[kept - 1], &items[i]) != 0)
+		if (kept == 0 || topic_partition_order(&items[kept - 1], &items[i]) != 0)
 			items[kept++] = items[i];
 	return kept;
 }
@@ -217,7 +211,7 @@ static struct position *position_find(struct position *items, size_t count, stru
 {
 	struct position wanted = {.topic = topic, .partition = partition};
 
-	return bsearch(&wanted, items, count, sizeof(*items), position_cmp);
+	return bsearch(&wanted, items, count, sizeof(*items), topic_partition_order);
 }
 
 /* Where partitions start and end; both arrays are sorted. */

@@ -212,8 +212,8 @@ static int reset_lookup_shared(struct groups *g, struct position *items, size_t 
 		logs->has_failed = rc < 0;
 	}
 	for (size_t i = 0; rc == 0 && i < count; i++) {
-		const struct position *found =
-			bsearch(&items[i], *all, logs->count, sizeof(*found), position_cmp);
+		const struct position *found = bsearch(&items[i], *all, logs->count, sizeof(*found),
+						       topic_partition_order);
 
 		items[i].offset = found->offset;
 		items[i].error = found->error;
@@ -270,7 +270,8 @@ static int reset_committed(struct groups *g, const struct group_view *group, str
 	int rc = groups_committed(g, group, &committed, &n, err);
 
 	for (size_t i = 0; rc == 0 && i < count; i++) {
-		struct position *p = bsearch(&items[i], committed, n, sizeof(*p), position_cmp);
+		struct position *p =
+			bsearch(&items[i], committed, n, sizeof(*p), topic_partition_order);
 
 		if (p && p->error != 0)
 			return reset_refused(g, p, err);

@@ -47,7 +47,7 @@ int share_delete_offsets(struct groups *g, struct str group, struct position *it
 		struct position wanted = {.topic = response->responses[i].topic_name,
 					  .partition = -1};
 		struct position *found =
-			bsearch(&wanted, items, count, sizeof(*items), position_cmp);
+			bsearch(&wanted, items, count, sizeof(*items), topic_partition_order);
 
 		if (found)
 			found->error = response->responses[i].error_code;

@@ -89,11 +89,12 @@ struct reset_row groups_undo_row(const struct groups *g, struct str group, const
 
 static bool deletion_includes(const struct position *items, size_t count, struct position key)
 {
-	const struct position *found = bsearch(&key, items, count, sizeof(key), position_cmp);
+	const struct position *found =
+		bsearch(&key, items, count, sizeof(key), topic_partition_order);
 
 	key.partition = -1;
 	if (!found)
-		found = bsearch(&key, items, count, sizeof(key), position_cmp);
+		found = bsearch(&key, items, count, sizeof(key), topic_partition_order);
 	return found && found->error == KERR_NONE;
 }
 

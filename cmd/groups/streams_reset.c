@@ -340,7 +340,7 @@ static struct position *offsets_partitions(struct groups *g, const struct metada
 						  .offset = OFFSET_NONE,
 						  .leader_epoch = -1};
 	}
-	qsort(items, *count, sizeof(*items), position_cmp);
+	qsort(items, *count, sizeof(*items), topic_partition_order);
 	return items;
 }
 
@@ -370,7 +370,8 @@ static int offsets_from_file(struct groups *g, struct position *items, size_t co
 	for (size_t i = 0; i < file.count; i++) {
 		const struct reset_row *row = file.rows[i];
 		const struct position key = {.topic = row->topic, .partition = row->partition};
-		struct position *p = bsearch(&key, items, count, sizeof(*items), position_cmp);
+		struct position *p =
+			bsearch(&key, items, count, sizeof(*items), topic_partition_order);
 
 		if (has_own && !str_eq(row->group, application))
 			continue;

@@ -1,6 +1,7 @@
 /* The files: which partitions go where, and which topics. */
 #include "cmd/reassign/reassign_int.h"
 
+#include "base/topic_partition.h"
 #include "json/load.h"
 #include "output/json_out.h"
 #include "output/print.h"
@@ -182,17 +183,12 @@ static int part_parse(struct run *run, const json_t *json, struct part *p, struc
 
 /* ---- The plan ----------------------------------------------------------------------------- */
 
-static int part_cmp_place(const struct part *a, const struct part *b)
-{
-	int order = str_cmp(a->topic, b->topic);
-
-	return order ? order : a->partition < b->partition ? -1 : a->partition > b->partition;
-}
+ASSERT_TOPIC_PARTITION(struct part);
 
 static int part_cmp(const void *a, const void *b)
 {
 	const struct part *x = a, *y = b;
-	int order = part_cmp_place(x, y);
+	int order = topic_partition_order(x, y);
 
 	return order ? order : x->order < y->order ? -1 : x->order > y->order;
 }
@@ -281,7 +277,7 @@ int plan_check(struct run *run, const struct plan *plan, struct err *err)
 	for (size_t i = 1; i < plan->part_count; i++) {
 		const struct part *p = &plan->parts[i];
 
-		if (part_cmp_place(p - 1, p) == 0)
+		if (topic_partition_order(p - 1, p) == 0)
 			text_list_add(&twice, "%.*s-%d", STR(p->topic), p->partition);
 	}
 	if (twice.count > 0)

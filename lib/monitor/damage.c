@@ -1,6 +1,7 @@
 #include "monitor/damage.h"
 
 #include "base/mem.h"
+#include "base/topic_partition.h"
 #include "client/admin/admin_log_dirs.h"
 
 #include <stdlib.h>
@@ -67,16 +68,14 @@ void damage_report_add(struct damage_report *report, int32_t broker_id,
 			report_add_topic(report, broker_id, &response->results[dir].topics[i]);
 }
 
+ASSERT_TOPIC_PARTITION(struct damage_replica);
+
 static int replica_cmp(const void *a, const void *b)
 {
 	const struct damage_replica *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
+	int order = topic_partition_order(x, y);
 
-	if (order == 0)
-		order = (x->partition > y->partition) - (x->partition < y->partition);
-	if (order == 0)
-		order = (x->broker_id > y->broker_id) - (x->broker_id < y->broker_id);
-	return order;
+	return order ? order : int32_order(&x->broker_id, &y->broker_id);
 }
 
 void damage_report_sort(struct damage_report *report)
