@@ -307,17 +307,6 @@ static int check_wanted(const struct run *run, const struct wanted_list *wanted,
 	STR((a)->principal), STR((a)->host), acl_operation_name((a)->operation), \
 		acl_permission_name((a)->permission)
 
-void acls_json_members(struct json_out *j, const struct acl *acl)
-{
-	json_out_text(j, "resourceType", acl_resource_name(acl->resource_type));
-	json_out_str(j, "name", acl->name);
-	json_out_text(j, "patternType", acl_pattern_name(acl->pattern_type));
-	json_out_str(j, "principal", acl->principal);
-	json_out_str(j, "host", acl->host);
-	json_out_text(j, "operation", acl_operation_name(acl->operation));
-	json_out_text(j, "permissionType", acl_permission_name(acl->permission));
-}
-
 /* `result`: the outcome of a change to the ACL; NULL in a listing. */
 static void print_json(const struct acl *acl, const char *result)
 {

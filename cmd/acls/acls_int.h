@@ -71,8 +71,6 @@ struct call **acls_describe_applying(struct acls_command *c);
 MUST_USE int acls_describe_await(struct acls_command *c, struct call *call, struct acl_list *list,
 				 struct err *err);
 
-void acls_json_members(struct json_out *j, const struct acl *acl);
-
 /* As a test, it fails with E_AUTH if an operation is denied, else E_UNSUPPORTED if one is
  * unknown. */
 verb_fn acls_access;

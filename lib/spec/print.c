@@ -1,6 +1,7 @@
 /* A plan as a diff, and as JSON. */
 #include "spec/plan.h"
 
+#include "client/admin/acls.h"
 #include "output/json_out.h"
 #include "output/print.h"
 #include "output/tone.h"
@@ -117,25 +118,13 @@ static void print_json_topic(struct json_out *j, const struct spec_change *chang
 		print_json_count(j, "replicationFactor", change->topic->replication_factor);
 }
 
-/* With the fields of `kavka acls --json`. */
-static void print_json_acl(struct json_out *j, const struct acl *acl)
-{
-	json_out_text(j, "kind", "acl");
-	json_out_text(j, "resourceType", acl_resource_name(acl->resource_type));
-	json_out_str(j, "name", acl->name);
-	json_out_text(j, "patternType", acl_pattern_name(acl->pattern_type));
-	json_out_str(j, "principal", acl->principal);
-	json_out_str(j, "host", acl->host);
-	json_out_text(j, "operation", acl_operation_name(acl->operation));
-	json_out_text(j, "permissionType", acl_permission_name(acl->permission));
-}
-
 static void print_json_resource(struct json_out *j, const struct spec_change *change)
 {
 	if (change->section == SPEC_TOPICS) {
 		print_json_topic(j, change);
 	} else if (change->section == SPEC_ACLS) {
-		print_json_acl(j, change->acl);
+		json_out_text(j, "kind", "acl");
+		acls_json_members(j, change->acl);
 	} else if (change->section == SPEC_QUOTAS) {
 		json_out_text(j, "kind", "quota");
 		json_out_open(j, "entity", '{');

@@ -106,3 +106,14 @@ struct acl acls_described(const struct describe_acls_response_resource *resource
 		.permission = resource->acls[index].permission_type,
 	};
 }
+
+void acls_json_members(struct json_out *j, const struct acl *acl)
+{
+	json_out_text(j, "resourceType", acl_resource_name(acl->resource_type));
+	json_out_str(j, "name", acl->name);
+	json_out_text(j, "patternType", acl_pattern_name(acl->pattern_type));
+	json_out_str(j, "principal", acl->principal);
+	json_out_str(j, "host", acl->host);
+	json_out_text(j, "operation", acl_operation_name(acl->operation));
+	json_out_text(j, "permissionType", acl_permission_name(acl->permission));
+}

@@ -3,6 +3,7 @@
 #ifndef KAVKA_CLIENT_ADMIN_ACLS_H
 #define KAVKA_CLIENT_ADMIN_ACLS_H
 
+#include "output/json_out.h"
 #include "wire/acl.h"
 #include "wire/messages.h"
 
@@ -15,6 +16,9 @@ int acl_order(const void *a, const void *b);
 
 /* Whether `text` spells `name`: "DescribeConfigs" and "describe-configs" are DESCRIBE_CONFIGS. */
 bool acl_name_is(const char *name, struct str text);
+
+/* Adds the ACL's fields to an open object. */
+void acls_json_members(struct json_out *j, const struct acl *acl);
 
 /* In filters, an operation or permission of 0 matches any. */
 struct describe_acls_request *acls_describe_request(struct arena *arena, const struct acl *filter);
