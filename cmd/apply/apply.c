@@ -198,7 +198,7 @@ static void apply_warn_min_isr(const struct apply *a, const struct spec_change *
 
 		if (str_is(change->configs[i].name, "min.insync.replicas") && !str_is_null(value) &&
 		    change->topic->replication_factor != SPEC_UNSET)
-			config_warn_min_isr(a->run->name, change->topic->name,
+			config_warn_min_isr(a->run, change->topic->name,
 					    change->topic->replication_factor,
 					    strtoll(value.data, NULL, 10));
 	}

@@ -1,6 +1,5 @@
 #include "cmd/cli/dashes.h"
-
-#include "output/print.h"
+#include "cmd/cli/output.h"
 
 #include <string.h>
 
@@ -67,10 +66,9 @@ void dashes_restore(struct run *run, int argc, char **argv)
 			const char *hyphens = len == 1 ? "-" : "--";
 
 			if (!has_warned)
-				print_error("%s: warning: reading %.*s as %s%.*s (a dash in place "
-					    "of hyphens)\n",
-					    run->name, (int)(name + len - argv[i]), argv[i],
-					    hyphens, len, name);
+				output_warn(
+					run, "reading %.*s as %s%.*s (a dash in place of hyphens)",
+					(int)(name + len - argv[i]), argv[i], hyphens, len, name);
 			has_warned = true;
 			argv[i] = arena_printf(&run->arena, "%s%s", hyphens, name);
 		}

@@ -179,7 +179,7 @@ static void create_warn_min_isr(const struct topics *t,
 
 		if (str_is(c->name, "min.insync.replicas") && !str_is_null(c->value))
 			config_warn_min_isr(
-				t->run->name, topic->name, topic->replication_factor,
+				t->run, topic->name, topic->replication_factor,
 				atoll(arena_strndup(t->arena, c->value.data, c->value.len)));
 	}
 }

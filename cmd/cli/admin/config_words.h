@@ -5,6 +5,8 @@
 
 #include "config/config.h"
 
+struct run;
+
 /* The topic config whose default is this broker config, or NULL. */
 const char *config_of_topics(struct str broker_config);
 
@@ -20,6 +22,6 @@ struct str config_number(struct arena *a, enum config_resource resource, struct 
 			 struct str value);
 
 /* Warns of a topic that has fewer replicas than its min.insync.replicas. */
-void config_warn_min_isr(const char *program, struct str topic, int replicas, int64_t min_isr);
+void config_warn_min_isr(const struct run *run, struct str topic, int replicas, int64_t min_isr);
 
 #endif
