@@ -321,9 +321,7 @@ int help_exit_code(const struct run *run, const struct err *err);
 #define HELP_COLUMNS 80
 #define HELP_LINES 24
 
-/* The help text of a command, in columns of a terminal `width` wide. */
-void help_write(struct out *out, const struct command *command, bool is_apache, unsigned width);
-/* The same, of a command called `name`: "kavka storage format". */
+/* The help text of a command called `name` ("kavka storage format"), `width` columns wide. */
 void help_write_as(struct out *out, const char *name, const struct command *command,
 		   unsigned width);
 

@@ -154,8 +154,7 @@ static int sender_encode(struct console *c, struct serde *serde, enum serde_part
 	if (!text)
 		return 0;
 	if (serde_has(serde, part))
-		return serde_encode_from(serde, part, str_of(c->topic), origin, str_of(text), out,
-					 err);
+		return serde_encode(serde, part, str_of(c->topic), origin, str_of(text), out, err);
 	*out = (struct slice){.data = (const uint8_t *)text, .len = strlen(text)};
 	return 0;
 }

@@ -201,7 +201,7 @@ static int maker_encode(struct record_maker *m, enum serde_part part, struct str
 
 	if (!serde_has(m->serde, part))
 		return 0;
-	rc = serde_encode_from(m->serde, part, topic, &m->json.origins[part], text, bytes, err);
+	rc = serde_encode(m->serde, part, topic, &m->json.origins[part], text, bytes, err);
 	return rc < 0 ? record_maker_locate(m, rc, err) : 0;
 }
 

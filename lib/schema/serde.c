@@ -979,15 +979,9 @@ static bool text_is_null(struct str json)
 	return pos < json.len && json.data[pos] == 'n';
 }
 
-int serde_encode(struct serde *s, enum serde_part part, struct str topic, struct str text,
-		 struct slice *out, struct err *err)
-{
-	return serde_encode_from(s, part, topic, &(struct serde_origin){0}, text, out, err);
-}
-
-int serde_encode_from(struct serde *s, enum serde_part part, struct str topic,
-		      const struct serde_origin *origin, struct str text, struct slice *out,
-		      struct err *err)
+int serde_encode(struct serde *s, enum serde_part part, struct str topic,
+		 const struct serde_origin *origin, struct str text, struct slice *out,
+		 struct err *err)
 {
 	struct part *p = &s->parts[part];
 	int rc;

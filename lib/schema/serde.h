@@ -19,7 +19,7 @@
  *
  *	rc = serde_new(&s, &args, &env, &props, &err);	// NULL: no format
  *	if (serde_has(s, SERDE_VALUE))
- *		rc = serde_encode(s, SERDE_VALUE, topic, line, &bytes, &err);
+ *		rc = serde_encode(s, SERDE_VALUE, topic, &origin, line, &bytes, &err);
  *	if (serde_has(s, SERDE_VALUE))
  *		rc = serde_decode(s, SERDE_VALUE, topic, record, &text, &err);
  *	serde_free(s);
@@ -148,13 +148,6 @@ bool serde_has_schema_id(const struct serde *s, enum serde_part part, const stru
 /* Is this part of the record stored in another form than its text? False for NULL. */
 bool serde_is_encoded(const struct serde *s, enum serde_part part, const struct record *record);
 
-/* Encodes text as the bytes of a key or value. `out` borrows until the next call for the same part;
- * null (as for a tombstone) stays null. 0, E_MALFORMED (the text does not fit the schema: the
- * message names the field), or the error of a registry request (E_UNREACHABLE, E_AUTH, E_NOT_FOUND,
- * E_TIMEOUT, E_INVALID). The message begins with "key: " or "value: ". */
-MUST_USE int serde_encode(struct serde *s, enum serde_part part, struct str topic, struct str text,
-			  struct slice *out, struct err *err);
-
 /* The schema that a text was decoded with, possibly in another registry. */
 struct serde_origin {
 	int32_t schema_id;      /* 0: not known */
@@ -166,12 +159,17 @@ static inline bool serde_origin_is_set(const struct serde_origin *origin)
 	return origin->schema_id > 0 || origin->fingerprint.len > 0;
 }
 
-/* serde_encode() with the schema of `origin`, unless the arguments select one. If the topic's
+/* Encodes text as the bytes of a key or value. `out` borrows until the next call for the same part;
+ * null (as for a tombstone) stays null. 0, E_MALFORMED (the text does not fit the schema: the
+ * message names the field), or the error of a registry request (E_UNREACHABLE, E_AUTH, E_NOT_FOUND,
+ * E_TIMEOUT, E_INVALID). The message begins with "key: " or "value: ".
+ *
+ * The schema is that of `origin`, if that is set and the arguments select none. If the topic's
  * subject lacks that schema, or it would refuse or round the value, the subject's latest is used.
  * A value that neither holds is rounded, by the origin's if possible. Each is logged once. */
-MUST_USE int serde_encode_from(struct serde *s, enum serde_part part, struct str topic,
-			       const struct serde_origin *origin, struct str text,
-			       struct slice *out, struct err *err);
+MUST_USE int serde_encode(struct serde *s, enum serde_part part, struct str topic,
+			  const struct serde_origin *origin, struct str text, struct slice *out,
+			  struct err *err);
 
 /* The root of a schema. At most one member is set. */
 struct serde_root {

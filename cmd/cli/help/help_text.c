@@ -246,16 +246,6 @@ void help_write_as(struct out *out, const char *name, const struct command *c, u
 	arena_fini(&a);
 }
 
-void help_write(struct out *out, const struct command *c, bool is_apache, unsigned width)
-{
-	struct arena a;
-
-	arena_init(&a);
-	help_write_as(out, is_apache && c->alias ? c->alias : arena_printf(&a, "kavka %s", c->name),
-		      c, width);
-	arena_fini(&a);
-}
-
 /* ---- Printing ------------------------------------------------------------------------------ */
 
 void help_page(const struct out *text)

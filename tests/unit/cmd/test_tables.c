@@ -64,7 +64,7 @@ static void test_help_and_manual_agree(void **state)
 
 		out_init(&help, 1 << 20);
 		out_init(&man, 1 << 20);
-		help_write(&help, table[i], false, 80);
+		help_write_as(&help, "kavka command", table[i], 80);
 		man_write_options(&man, table[i]);
 		check_rows(table[i], text_of(&help), text_of(&man));
 		for (unsigned s = 0; command_has_subs(table[i]) && table[i]->verbs[s]; s++)
@@ -334,7 +334,7 @@ static void test_shared_options_are_listed_once(void **state)
 		const char *first;
 
 		out_init(&help, 1 << 20);
-		help_write(&help, table[i], false, 80);
+		help_write_as(&help, "kavka command", table[i], 80);
 		first = strstr(text_of(&help), "  -h, --help ");
 		assert_non_null(first);
 		assert_null(strstr(first + 1, "  -h, --help "));

@@ -84,7 +84,8 @@ static struct serde *serde_of(struct registry_args args)
 static int encode(struct serde *s, const char *topic, const char *text, struct slice *out)
 {
 	err = (struct err){0};
-	return serde_encode(s, SERDE_VALUE, str_of(topic), str_of(text), out, &err);
+	return serde_encode(s, SERDE_VALUE, str_of(topic), &(struct serde_origin){0}, str_of(text),
+			    out, &err);
 }
 
 static int decode(struct serde *s, struct slice bytes, struct serde_text *text)
@@ -142,7 +143,9 @@ static void both_ways_and_cached(void **state)
 	assert_decoded(reader, again, "{\"name\":\"A\"}");
 	kill(server, SIGCONT);
 	/* null is null. */
-	assert_int_equal(serde_encode(s, SERDE_VALUE, TOPIC, STR_NULL, &bytes, &err), 0);
+	assert_int_equal(serde_encode(s, SERDE_VALUE, TOPIC, &(struct serde_origin){0}, STR_NULL,
+				      &bytes, &err),
+			 0);
 	assert_null(bytes.data);
 	serde_free(s);
 	serde_free(reader);
