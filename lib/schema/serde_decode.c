@@ -1,0 +1,259 @@
+/* A key or value to text: finds the schema that its frame or header names, and reads with it. */
+#include "schema/serde_int.h"
+
+#include "base/mem.h"
+#include "base/say.h"
+#include "json/write.h"
+#include "wire/batch.h"
+
+#include <string.h>
+
+#define SAY_PLACE "schema"
+
+/* The record header with the schema id, if any; the payload then has no frame. The last such header
+ * wins. */
+static struct slice part_header(const struct part *p, const struct record *record)
+{
+	struct slice found = SLICE_NULL;
+	struct record_header header;
+	const uint8_t *pos = NULL;
+
+	while (record_header_next(record, &pos, &header)) {
+		if (str_is(header.key, part_header_key(p)))
+			found = header.value;
+	}
+	return found;
+}
+
+/* The format auto does not decode what has no schema id. */
+static bool part_passes_through(const struct part *p, const struct record *record,
+				struct slice bytes)
+{
+	return p->is_auto && !schema_has_frame(bytes) && !part_header(p, record).data;
+}
+
+bool serde_has_schema_id(const struct serde *s, enum serde_part part, const struct record *record)
+{
+	if (!serde_has(s, part))
+		return false;
+	return schema_has_frame(part == SERDE_KEY ? record->key : record->value) ||
+	       part_header(&s->parts[part], record).data;
+}
+
+bool serde_is_encoded(const struct serde *s, enum serde_part part, const struct record *record)
+{
+	if (!serde_has(s, part))
+		return false;
+
+	const struct part *p = &s->parts[part];
+
+	return p->plain != PLAIN_STRING && p->plain != PLAIN_JSON && p->kind != SCHEMA_JSON &&
+	       !part_passes_through(p, record, part == SERDE_KEY ? record->key : record->value);
+}
+
+static bool frame_is_last(const struct last_frame *last, struct str topic, struct slice place)
+{
+	return last->schema && place.len >= last->bytes.len &&
+	       memcmp(place.data, last->bytes.data, last->bytes.len) == 0 &&
+	       str_eq(topic, (struct str){(const char *)last->topic.data, last->topic.len});
+}
+
+static int frame_read(struct serde *s, struct part *p, struct str topic, struct slice *place,
+		      char name[SCHEMA_FRAME_NAME_MAX], const struct schema **out, struct err *err)
+{
+	struct last_frame *last = &p->last_frame;
+	const struct slice framed = *place;
+	char *subject;
+	int rc;
+
+	if (frame_is_last(last, topic, framed)) {
+		*place = (struct slice){.data = framed.data + last->bytes.len,
+					.len = framed.len - last->bytes.len};
+		memcpy(name, last->name, sizeof(last->name));
+		*out = last->schema;
+		return 0;
+	}
+	subject = xasprintf("%.*s-%s", STR(topic), p->word);
+	rc = schemas_by_frame(s->schemas, place, p->subject ? p->subject : subject, name, out, err);
+	free(subject);
+	if (rc < 0)
+		return rc;
+	last->schema = *out;
+	memcpy(last->name, name, sizeof(last->name));
+	out_reset(&last->topic);
+	out_bytes(&last->topic, topic.data, topic.len);
+	out_reset(&last->bytes);
+	out_bytes(&last->bytes, framed.data, framed.len - place->len);
+	return 0;
+}
+
+/* *place starts after the id, at the message indexes; `payload` may be the same slice. */
+static int protobuf_decode(struct serde *s, struct part *p, const struct schema *schema,
+			   struct slice *place, const struct slice *payload, struct err *err)
+{
+	const struct protobuf_schema *protobuf;
+	struct protobuf_indexes indexes;
+	const char *subject = NULL;
+	enum protobuf_style style = p->style == PROTOBUF_MAPPING ? part_mapping(s, p) : p->style;
+	int rc = schemas_protobuf(s->schemas, schema, &protobuf, err);
+
+	if (rc < 0)
+		return rc;
+	rc = protobuf_indexes_read(place, &indexes, err);
+	if (rc < 0)
+		return rc;
+	if (p->style == PROTOBUF_DETAILS)
+		subject = schemas_subject_of(s->schemas, schema);
+	p->shape = decoded_of_protobuf(protobuf_schema_find(protobuf, indexes.at, indexes.count),
+				       style);
+	return protobuf_read(protobuf, style, subject, &indexes, *payload, &p->text, err);
+}
+
+/* *place starts after the id; `payload` may be the same slice. */
+static int payload_decode(struct serde *s, struct part *p, const struct schema *schema,
+			  struct slice *place, const struct slice *payload, struct err *err)
+{
+	const struct avro_schema *avro;
+	int rc;
+
+	switch (schema->kind) {
+	case SCHEMA_AVRO:
+		rc = schemas_avro(s->schemas, schema, &avro, err);
+		if (rc < 0)
+			return rc;
+		if (p->shape.avro != avro->root)
+			p->shape = decoded_of_avro(avro->root, serde_avro_style(s));
+		return avro_read_fields(avro, serde_avro_style(s), *payload, p->fields, &p->text,
+					err);
+	case SCHEMA_PROTOBUF: return protobuf_decode(s, p, schema, place, payload, err);
+	default:
+		return json_write_compact(
+			&p->text, (struct str){(const char *)payload->data, payload->len}, err);
+	}
+}
+
+static int framed_decode(struct serde *s, struct part *p, struct str topic,
+			 const struct record *record, struct slice bytes, struct serde_text *out,
+			 struct err *err)
+{
+	struct slice header = part_header(p, record), place = header.data ? header : bytes;
+	char name[SCHEMA_FRAME_NAME_MAX] = "";
+	const struct schema *schema;
+	int rc;
+
+	if (!s->schemas)
+		return err_set(err, E_USAGE,
+			       "seems to have a schema id, but no registry is configured");
+	rc = frame_read(s, p, topic, &place, name, &schema, err);
+	if (rc == 0)
+		rc = part_check_kind(p, schema, err);
+	if (rc == 0) {
+		part_report_rule(s, p, schema->read_rule, "data is shown as it is stored");
+		out->is_json = true;
+		out->is_partial = p->fields && schema->kind == SCHEMA_AVRO;
+		out->schema_id = schema->id;
+		out->shape = schema->kind == SCHEMA_JSON ? NULL : &p->shape;
+		rc = payload_decode(s, p, schema, &place, header.data ? &bytes : &place, err);
+	}
+	if (rc == 0)
+		rc = schemas_fingerprint(s->schemas, schema, &out->fingerprint, err);
+	if (rc == E_MALFORMED && !name[0] && !header.data && p->kind == SCHEMA_PROTOBUF && err) {
+		const struct err cause = *err;
+
+		return err_set(err, rc, "%s (if not, use --%s-schema FILE or --no-registry)",
+			       cause.text, p->word);
+	}
+	if (rc < 0 && name[0])
+		return err_add(err, rc, "schema %s", name);
+	return rc < 0 && header.data ? err_add(err, rc, "its header __%s_schema_id", p->word) : rc;
+}
+
+static int part_decode(struct serde *s, struct part *p, struct str topic,
+		       const struct record *record, struct slice bytes, struct serde_text *out,
+		       struct err *err)
+{
+	int rc;
+
+	out_reset(&p->text);
+	if (p->is_framed) {
+		rc = framed_decode(s, p, topic, record, bytes, out, err);
+	} else if (p->local) {
+		out->is_json = true;
+		out->is_partial = p->fields && p->kind == SCHEMA_AVRO;
+		rc = local_schema_decode(p->local, part_header(p, record), bytes, p->fields,
+					 &p->text, &out->schema_id, err);
+		out->shape = local_schema_shape(p->local);
+	} else {
+		rc = plain_read(p->plain, bytes, &p->text, &out->is_json, err);
+	}
+	if (rc == 0 && p->text.failed)
+		rc = err_set(err, E_TOO_LARGE, "is too large to show");
+	if (rc == 0)
+		out->text =
+			(struct str){p->text.data ? (const char *)p->text.data : "", p->text.len};
+	return rc;
+}
+
+static int serde_decode_part(struct serde *s, enum serde_part part, struct str topic,
+			     const struct record *record, const struct str *fields,
+			     bool tolerates_outage, struct serde_text *out, struct err *err)
+{
+	struct part *p = &s->parts[part];
+	struct slice bytes = part == SERDE_KEY ? record->key : record->value;
+	const struct serde_text stored = {
+		.text = {(const char *)bytes.data, bytes.len}, .schema_id = -1, .is_stored = true};
+	int rc;
+
+	*out = (struct serde_text){.schema_id = -1};
+	p->fields = fields;
+	if (!bytes.data)
+		return 0;
+	if (part_passes_through(p, record, bytes)) {
+		*out = stored;
+		return 0;
+	}
+	if (!p->is_auto && !s->raw_on_error) {
+		rc = part_decode(s, p, topic, record, bytes, out, err);
+		return rc < 0 ? err_add(err, rc, "%s", p->word) : 0;
+	}
+	p->error = (struct err){0};
+	rc = part_decode(s, p, topic, record, bytes, out, &p->error);
+	if (rc == 0)
+		return 0;
+	if (rc == E_INTERRUPTED || (serde_is_outage(rc) && !tolerates_outage)) {
+		/* The caller may retry this record. */
+		if (p->is_framed)
+			schemas_forget_failures(s->schemas);
+		return err_set(err, rc, "%s: %s", p->word, err_message(&p->error));
+	}
+	*out = stored;
+	out->error = err_message(&p->error);
+	if (!p->has_reported_error)
+		say_warn("a %s that cannot be decoded is shown as it is stored: %s", p->word,
+			 out->error);
+	p->has_reported_error = true;
+	return 0;
+}
+
+void serde_set_outage_policy(struct serde *s, enum outage_policy policy)
+{
+	if (s)
+		s->outage_policy = policy;
+}
+
+int serde_decode(struct serde *s, enum serde_part part, struct str topic,
+		 const struct record *record, struct serde_text *out, struct err *err)
+{
+	bool tolerates_outage = s->outage_policy != OUTAGE_FAILS_ALL;
+
+	return serde_decode_part(s, part, topic, record, NULL, tolerates_outage, out, err);
+}
+
+int serde_decode_for_filter(struct serde *s, enum serde_part part, struct str topic,
+			    const struct record *record, const struct str *fields,
+			    struct serde_text *out, struct err *err)
+{
+	bool tolerates_outage = s->outage_policy == OUTAGE_TOLERATED;
+
+	return serde_decode_part(s, part, topic, record, fields, tolerates_outage, out, err);
+}
