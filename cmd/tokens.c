@@ -54,7 +54,7 @@ static const struct command *const tokens_verbs[] = {
 	VERB("create", .also = "add new", .flag = "create", .act = tokens_create,
 	     .object = "owner-principal", .words = "[owner]",
 	     .summary = "create a delegation token",
-	     .options = "renewer-principal max-life-time-period",
+	     .options = "owner-principal renewer-principal max-life-time-period",
 	     .examples = EXAMPLES({"kavka tokens create", "a token of the authenticated user"})),
 	VERB("renew", .flag = "renew", .act = tokens_renew, .object = "hmac", .words = "hmac",
 	     .summary = "renew a token", .options = "hmac renew-time-period",
@@ -66,7 +66,8 @@ static const struct command *const tokens_verbs[] = {
 	     .examples = EXAMPLES({"kavka tokens expire --hmac SECRET", "expire it immediately"})),
 	VERB("describe", .also = "list", .flag = "describe", .act = tokens_describe,
 	     .is_read_only = true, .object = "owner-principal", .words = "[owner ...]",
-	     .summary = "describe tokens", .ignores = "renewer-principal",
+	     .summary = "describe tokens", .options = "owner-principal",
+	     .ignores = "renewer-principal",
 	     .examples = EXAMPLES({"kavka tokens list", "list your tokens"})),
 	NULL,
 };
@@ -395,9 +396,6 @@ static int tokens_check(struct tokens *c, struct err *err)
 		rc = opt_require(run, "expiry-time-period", err);
 	if (rc == 0)
 		rc = verb_check(run, VERB_FIRST, err);
-	/* A token is selected by its HMAC or by its owner. */
-	if (rc == 0 && args->hmac && args->owners.count > 0)
-		rc = opt_conflict_error(run, run->verb->flag, "owner-principal", err);
 	if (rc == 0 && args->hmac && base64_decode(c->arena, str_of(args->hmac), &c->hmac) < 0)
 		rc = err_set(err, E_USAGE, "--hmac: expected a token's HMAC in base64");
 	return rc < 0 ? rc : output_format(&args->output, &c->format, err);
