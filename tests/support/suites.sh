@@ -39,6 +39,15 @@ suites_omitted=$suites_logs/omitted
 suites_passed=
 suites_pattern=
 
+# Lets the interrupted suites stop their servers, and starts no others.
+suites_interrupted()
+{
+	wait
+	exit 130
+}
+
+trap suites_interrupted INT
+
 # A version manager's shim takes longer to start than most of the scripts take to run.
 bypass_python_shim()
 {
@@ -141,9 +150,11 @@ show_repeat()
 	done
 }
 
-# watch_silence PID SECONDS LOG: makes `timeout` expire once LOG has not changed for SECONDS.
+# watch_silence PID SECONDS LOG: makes `timeout` expire once LOG has not changed for SECONDS. Also
+# forwards Ctrl-C, which does not reach the process group of `timeout`.
 watch_silence()
 {
+	trap 'kill -INT "$1"; exit' INT
 	while sleep 2 && kill -0 "$1"; do
 		if [ $((EPOCHSECONDS - $(stat -c %Y "$3"))) -gt "$2" ]; then
 			kill -ALRM "$1"
@@ -248,6 +259,7 @@ step()
 lane()
 {
 	{
+		trap suites_interrupted INT
 		suites_lanes=()
 		"$@"
 		true
