@@ -194,3 +194,19 @@ types()
 	[[ $output != *protect=* ]]
 	prints protect=confirm complete -- kavka profile set prod ""
 }
+
+@test "verbs: tokens offers an owner only where it accepts one" {
+	for verb in create describe; do
+		prints --owner-principal complete -- kavka tokens "$verb" --
+	done
+	for verb in renew expire; do
+		exits 0 complete -- kavka tokens "$verb" --
+		[[ $output == *--hmac* && $output != *--owner-principal* ]]
+		exits 2 tokens "$verb" AAAA --owner-principal User:a
+	done
+}
+
+@test "completion: the script registers both names of a command" {
+	"$KAVKA_BIN" completion bash >"$BATS_TEST_TMPDIR/script"
+	bash -ec '. "$0"; complete -p kavka kafka-topics' "$BATS_TEST_TMPDIR/script"
+}

@@ -46,8 +46,8 @@ populate()
 	kavka delete-records --offset-json-file trim.json
 }
 
-# typed ARGS...: succeeds on a terminal and fits it. Sets $output, with single spaces.
-typed()
+# at_terminal ARGS...: succeeds on a terminal. Sets $output, with single spaces.
+at_terminal()
 {
 	local command
 
@@ -56,7 +56,12 @@ typed()
 		{ cat screen; return 1; }
 	tr -d '\r' <screen
 	output=$(tr -d '\r' <screen | tr -s ' ')
-	[ "$(wc -L <screen)" -le 80 ]
+}
+
+# typed ARGS...: also fits it.
+typed()
+{
+	at_terminal "$@" && [ "$(wc -L <screen)" -le 80 ]
 }
 
 # shows PATTERN...: each matches a whole line.
@@ -117,8 +122,9 @@ shows()
 	for line in "topics describe $T" "groups list --topic $T" "groups describe $T" \
 		"configs describe --topic $T" "reassign --list"; do
 		read -ra words <<<"$line --output table"
-		typed "${words[@]}" || true # it need not fit
-		[ "$output" = "$(kavka "${words[@]}" | tr -s ' ')" ]
+		at_terminal "${words[@]}"
+		kavka "${words[@]}" >plain
+		[ "$output" = "$(tr -s ' ' <plain)" ]
 	done
 }
 
