@@ -335,7 +335,7 @@ static int ensure_may_resume_log(const struct storage_ensure_options *o, const s
 				 struct snapshot_id snapshot, struct err *err)
 {
 	const struct log_dir *used = ensure_find_partitions(o);
-	bool has_led_alone = dir->meta.exists && dir_has_file(dir, ONLY_VOTER_FILE);
+	bool has_led_alone = only_voter_is_set(dir->env, dir->path);
 	int64_t committed_offset = dir_committed_offset(dir);
 
 	if (has_led_alone && committed_offset == 0) /* that file is lost too */

@@ -460,7 +460,7 @@ static void test_only_voter_has_lost_its_segments(void **state UNUSED)
 static void test_only_voter_is_remembered_until_it_is_formatted(void **state UNUSED)
 {
 	start("a", NULL);
-	shell("touch a/.kavka-only-voter");
+	shell("cp a/meta.properties a/.kavka-only-voter");
 	start("a", NULL);
 	shell("mkdir a/orders-0");
 	start("a", "has lost its segments");
@@ -468,6 +468,15 @@ static void test_only_voter_is_remembered_until_it_is_formatted(void **state UNU
 	start("a", "has lost its segments");
 	shell("rm a/meta.properties");
 	assert_int_equal(format("a", (struct storage_format_options){.standalone = true}, NULL), 0);
+	start("a", NULL);
+}
+
+static void test_only_voter_is_formatted_by_a_tool_that_keeps_its_file(void **state UNUSED)
+{
+	start("a", NULL);
+	shell("mkdir a/orders-0 && mv a/meta.properties kept && rm -r a/__cluster_metadata-0");
+	assert_int_equal(format("a", (struct storage_format_options){.standalone = true}, NULL), 0);
+	shell("mv kept a/.kavka-only-voter");
 	start("a", NULL);
 }
 
@@ -780,6 +789,7 @@ int main(void)
 		TEST(test_first_voter_starts_with_an_empty_log),
 		TEST(test_only_voter_has_lost_its_segments),
 		TEST(test_only_voter_is_remembered_until_it_is_formatted),
+		TEST(test_only_voter_is_formatted_by_a_tool_that_keeps_its_file),
 		TEST(test_only_disk_is_not_mounted),
 		TEST(test_entries_that_expect_no_disk),
 		TEST(test_directories_of_others_are_refused),
