@@ -25,6 +25,8 @@
 #define SEND_QUEUE_CHECK_MS 100
 #define FETCH_TIMEOUT_MS 30000
 #define FETCH_CONNECT_TIMEOUT_MS 10000
+/* OpenSSL's X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT. */
+#define VERIFY_SELF_SIGNED 18
 
 static pthread_mutex_t load_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct curl_library lib; /* constant once it is loaded */
@@ -425,7 +427,7 @@ int http_client_send(struct http_client *client, const struct http_request *requ
 
 	CURLcode code = lib.curl_easy_perform(curl);
 	curl_off_t retry_after_s = 0;
-	long sent_bytes = 0;
+	long sent_bytes = 0, verify_result = 0;
 
 	/* A malformed $SSL_CERT_FILE must not disable the system's CAs. */
 	if (code == CURLE_SSL_CACERT_BADFILE && !request->stores.trusted) {
@@ -437,6 +439,7 @@ int http_client_send(struct http_client *client, const struct http_request *requ
 	if (retry_after_s > 0)
 		result->retry_after_ms = MIN(retry_after_s, INT32_MAX) * 1000;
 	lib.curl_easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &sent_bytes);
+	lib.curl_easy_getinfo(curl, CURLINFO_SSL_VERIFYRESULT, &verify_result);
 	if (code == CURLE_OK)
 		lib.curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &result->status);
 	/* The handle forgets the credentials and all that it borrowed, but not its connections. */
@@ -456,6 +459,11 @@ int http_client_send(struct http_client *client, const struct http_request *requ
 	if (code == CURLE_ABORTED_BY_CALLBACK)
 		return err_set(err, E_INTERRUPTED, "interrupted");
 	result->failure = failure_of(code, sent_bytes);
+	/* Unlike tls_verify_text(), this has no certificate to tell the two causes apart. */
+	if (verify_result == VERIFY_SELF_SIGNED && request->stores.trusted)
+		return err_set(err, E_UNREACHABLE,
+			       "%s (if it has the same subject as its CA, reissue it with another)",
+			       why);
 	return err_set(err, E_UNREACHABLE, "%s", why[0] ? why : lib.curl_easy_strerror(code));
 }
 

@@ -210,4 +210,10 @@ list_by_tls()
 	out_has "the same subject as its CA"
 	list_by_tls own.pem
 	out_has "certificate: self-signed certificate"
+
+	openssl s_server -www -accept "127.0.0.1:${PORTS[3]}" -cert node.pem >https.log 2>&1 3>&- &
+	PIDS+=($!)
+	wait_for 60 grep -q ACCEPT https.log
+	run ! "$KAVKA_BIN" schemas list --registry "https://127.0.0.1:${PORTS[3]}" --registry-ca ca.pem
+	out_has "the same subject as its CA, reissue it with another)"
 }
