@@ -181,7 +181,7 @@ void scenario_fenced_marker(struct sim *s);
 void scenario_unclean_election(struct sim *s);
 
 /* damage.c: in a settled cluster; advances the simulation */
-void scenario_damage(struct sim *s, bool is_compacted);
+void scenario_damage(struct sim *s, bool is_compacted, bool lowers_offset);
 /* Disk faults and an operator's steps, in random order. Nothing may follow it. */
 void scenario_any_order(struct sim *s);
 

@@ -330,7 +330,7 @@ static void run_seed(uint64_t seed, int64_t seconds, uint64_t *trace)
 	else if (s.has_lag && s.power != POWER_ANY)
 		scenario_fenced_marker(&s);
 	if (s.ends_with_damage)
-		scenario_damage(&s, seed % 10 == 1);
+		scenario_damage(&s, seed % 10 == 1, seed % 20 == 6);
 	if (seed % 5 == 3 && !s.is_dynamic && !s.shares_records && !s.store)
 		scenario_unclean_election(&s);
 	if (seed % 5 == 4 && !s.is_old && !s.shares_records && !s.store)

@@ -4,7 +4,8 @@
  * before; with it, each must have the last value of every key, and no deleted key.
  *
  * Without compaction, a last round damages the same batch in all replicas, which nothing can
- * repair. Every other committed batch must then remain on some disk.
+ * repair. Every other committed batch must then remain on some disk. In every other such
+ * seed, the damage lowers the last base offset.
  *
  * Nothing consumes the topic, and the checks read its files directly, so the brokers have to find
  * the damage themselves.
@@ -47,6 +48,8 @@
 #define LENGTH_POS 8
 #define EPOCH_POS 12
 #define EPOCH_END_POS 16
+/* The least that puts an intact batch beyond the apparent log end. */
+#define LOWERED_BY 2
 
 enum harm {
 	HARM_FLIP,
@@ -62,7 +65,7 @@ enum harm {
 	HARM_COUNT,
 	/* only in the last round */
 	HARM_FLIP_OFFSET,
-	HARM_LOWER_OFFSET, /* the same bit in every replica; usually one that is set */
+	HARM_LOWER_OFFSET, /* by LOWERED_BY, in every replica */
 };
 
 static const char *const harm_names[] = {
@@ -353,7 +356,7 @@ static void harm_apply(struct damage *d, struct files *f, enum harm harm, int64_
 		must(env_read(f->env, fd, &byte, 1, pos));
 		/* An offset then tends to stay within its segment. */
 		if (harm == HARM_LOWER_OFFSET)
-			byte ^= byte & 2 ? 2 : 4;
+			byte = (uint8_t)(byte - LOWERED_BY);
 		else
 			byte ^= (uint8_t)(1u << world_below(w, harm == HARM_FLIP_OFFSET ? 3 : 8));
 		must(env_write(f->env, fd, &byte, 1, pos));
@@ -603,7 +606,21 @@ static void check_batches_kept(struct damage *d, int64_t damaged_offset)
 	out_fini(&records);
 }
 
-static void damage_all_copies(struct damage *d)
+/* Whether the last batch, once its offset is lowered, still fits its segment in every replica. */
+static bool lowered_offset_fits(struct damage *d)
+{
+	for (unsigned i = 0; i < REPLICAS; i++) {
+		struct sim_node *n = damage_node(d->client.sim, i);
+		struct files files;
+
+		files_list(&files, n, log_path(damage_log(n)));
+		if (d->agreed_end_offset - 1 - LOWERED_BY < files.bases[files.count - 1])
+			return false;
+	}
+	return true;
+}
+
+static void damage_all_copies(struct damage *d, bool lowers_offset)
 {
 	struct sim *s = d->client.sim;
 	/* Near the end, which recovery may truncate; half of the time in the last batch. */
@@ -614,13 +631,17 @@ static void damage_all_copies(struct damage *d)
 	struct sim_node *nodes[REPLICAS];
 	struct files files[REPLICAS];
 
+	damage_begin_round(d, "damage to one batch in every replica");
 	/* After a clean shutdown, the last base offset gives the log end. */
-	if (world_below(&s->world, 3) == 0) {
+	if (lowers_offset) {
+		for (int i = 0; i < ROUND_RECORDS && !lowered_offset_fits(d); i++) {
+			write_start(d, 1, 1);
+			damage_await_health(d);
+		}
 		offset = d->agreed_end_offset - 1;
 		harm = HARM_LOWER_OFFSET;
 		crashes = false;
 	}
-	damage_begin_round(d, "damage to one batch in every replica");
 	damage_wait(d, SETTLE_MS, "the high watermark is not checkpointed");
 	damage_await_health(d);
 	for (unsigned i = 0; i < REPLICAS; i++) {
@@ -682,7 +703,7 @@ static struct damage *damage_new(struct sim *s, bool is_compacted)
 	return d;
 }
 
-void scenario_damage(struct sim *s, bool is_compacted)
+void scenario_damage(struct sim *s, bool is_compacted, bool lowers_offset)
 {
 	struct damage *d = damage_new(s, is_compacted);
 
@@ -702,7 +723,7 @@ void scenario_damage(struct sim *s, bool is_compacted)
 		damage_await_health(d);
 	}
 	if (!is_compacted)
-		damage_all_copies(d);
+		damage_all_copies(d, lowers_offset);
 }
 
 /* ---- Faults and an operator's steps in any order --------------------------------------------- */
