@@ -36,12 +36,11 @@ static int32_t scan_last_epoch(const struct log *log)
 	return log_epoch_at(log, MAX(log_end_offset(log) - 1, log_start_offset(log)));
 }
 
-/* Beyond the log end if the last leader has lost committed records. For any other replica that
- * would vouch for records that it lacks. */
-static int64_t scan_high_watermark(const struct partition *p, bool is_last_leader)
+/* Beyond the log end if the last leader has lost committed records. */
+static int64_t scan_high_watermark(const struct partition *p)
 {
-	if (is_last_leader && p->log && p->lost_end_offset > log_end_offset(p->log))
-		return p->lost_end_offset;
+	if (partition_is_short(p))
+		return partition_log_end_offset(p) + 1;
 	return partition_high_watermark(p);
 }
 
@@ -53,7 +52,6 @@ static void scan_topic(struct log_ends_scan *scan, struct shard *on, const struc
 		if (!metadata || metadata->leader != NO_LEADER)
 			continue;
 		const struct partition *p = replica_set_find(on->replicas, t->id, i);
-		bool is_last_leader = node_list_has(metadata->last_known_elr, on->broker->node_id);
 
 		if (!p) {
 			if (replica_set_is_opening(on->replicas))
@@ -68,7 +66,7 @@ static void scan_topic(struct log_ends_scan *scan, struct shard *on, const struc
 			.partition_epoch = metadata->partition_epoch,
 			.last_epoch = p->log ? scan_last_epoch(p->log) : -1,
 			.end_offset = partition_log_end_offset(p),
-			.high_watermark = scan_high_watermark(p, is_last_leader),
+			.high_watermark = scan_high_watermark(p),
 		};
 	}
 }

@@ -10,6 +10,7 @@
  *	X.missing.deleted	segment X is a placeholder for missing ones
  *	X.start.deleted		the log starts at offset X: see start_mark.c
  *	incomplete.deleted	see log_set_incomplete()
+ *	short.deleted		see log_set_short()
  *	LOG_INVENTORY_FILE	see inventory.c
  * Source: LogLoader.java. */
 #include "base/err.h"
@@ -58,6 +59,7 @@ struct found_list {
 	struct found *items;
 	size_t count, cap;
 	bool has_incomplete_file;
+	bool has_short_file;
 	bool has_inventory;
 	bool has_swap_file;
 };
@@ -96,6 +98,7 @@ static int found_entry(void *ctx, const char *name, bool is_dir)
 	struct found found;
 
 	list->has_incomplete_file |= strcmp(name, LOG_INCOMPLETE_FILE) == 0;
+	list->has_short_file |= strcmp(name, LOG_SHORT_FILE) == 0;
 	if (strcmp(name, LOG_INVENTORY_FILE) == 0) {
 		list->has_inventory = true;
 		return 0;
@@ -419,6 +422,7 @@ int log_load_segments(struct log *log, int64_t *recover_from, struct err *err)
 	int rc = log_env(log)->ops->list(log_env(log), log->path, found_entry, &list);
 
 	log->is_incomplete = list.has_incomplete_file;
+	log->is_short = list.has_short_file;
 	log->has_inventory = list.has_inventory;
 	if (rc == 0 && list.has_swap_file)
 		rc = inventory_remove(log);

@@ -470,6 +470,7 @@ struct log {
 	bool has_disk_failed;		/* that is why it is offline */
 	bool has_read_error;		/* log_pread() has met an unreadable block */
 	bool is_incomplete;		/* LOG_INCOMPLETE_FILE exists */
+	bool is_short;			/* LOG_SHORT_FILE exists */
 	bool has_inventory;		/* LOG_INVENTORY_FILE exists */
 	int64_t inventory_limit;	/* 1 + the last base offset in it; 0: none is known */
 	bool has_new_files;		/* the directory wants an fsync */
@@ -607,8 +608,9 @@ MUST_USE int log_unmark_start(struct log *log);
 
 /* ---- Lost segments (loss.c) ------------------------------------------------------------------ */
 
-/* An empty file in the partition's directory. Because of its suffix, Kafka removes it at start. */
+/* Empty files in the partition's directory. Because of the suffix, Kafka removes them at start. */
 #define LOG_INCOMPLETE_FILE "incomplete.deleted"
+#define LOG_SHORT_FILE "short.deleted"
 /* Before recovery: notes emptied segments as damaged, and creates placeholders for missing ones. */
 MUST_USE int log_find_lost_segments(struct log *log, struct err *err);
 /* Before a log that has lost files is opened again, records the losses that opening could not see:

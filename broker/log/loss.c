@@ -14,21 +14,14 @@
 
 #define SAY_PLACE "broker/log"
 
-bool log_is_incomplete(const struct log *log)
-{
-	return log->is_incomplete;
-}
-
-int log_set_incomplete(struct log *log, bool is_incomplete, struct err *err)
+/* Creates or removes an empty file in the log's directory. -errno. */
+static int flag_file_set(struct log *log, const char *name, bool exists)
 {
 	struct env *env = log_env(log);
-	char *path;
+	char *path = xasprintf("%s/%s", log->path, name);
 	int rc;
 
-	if (log->is_incomplete == is_incomplete)
-		return 0;
-	path = xasprintf("%s/" LOG_INCOMPLETE_FILE, log->path);
-	if (is_incomplete) {
+	if (exists) {
 		rc = env->ops->open(env, path, ENV_WRITE | ENV_CREATE);
 		if (rc >= 0)
 			env->ops->close(env, rc);
@@ -38,11 +31,42 @@ int log_set_incomplete(struct log *log, bool is_incomplete, struct err *err)
 			rc = 0;
 	}
 	free(path);
+	return MIN(rc, 0);
+}
+
+bool log_is_incomplete(const struct log *log)
+{
+	return log->is_incomplete;
+}
+
+int log_set_incomplete(struct log *log, bool is_incomplete, struct err *err)
+{
+	if (log->is_incomplete == is_incomplete)
+		return 0;
+	int rc = flag_file_set(log, LOG_INCOMPLETE_FILE, is_incomplete);
+
 	if (rc < 0)
 		return log_error(log, rc, err, "updating " LOG_INCOMPLETE_FILE);
 	log->is_incomplete = is_incomplete;
 	/* Records that are appended without the flag would hide the loss. */
 	return log_sync(log, is_incomplete ? SYNC_BARRIER : SYNC_DIRECTORY, err);
+}
+
+bool log_is_short(const struct log *log)
+{
+	return log->is_short;
+}
+
+int log_set_short(struct log *log, bool is_short, struct err *err)
+{
+	if (log->is_short == is_short)
+		return 0;
+	int rc = flag_file_set(log, LOG_SHORT_FILE, is_short);
+
+	if (rc < 0)
+		return log_error(log, rc, err, "updating " LOG_SHORT_FILE);
+	log->is_short = is_short;
+	return log_sync(log, SYNC_DIRECTORY, err);
 }
 
 int log_store_damage(struct log *log, struct err *err)

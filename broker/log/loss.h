@@ -17,4 +17,9 @@ MUST_USE int log_find_damage_end(struct log *log, int64_t offset, int64_t *end_o
  * or else the log start, which only log_truncate_fully() may be able to reach. */
 int64_t log_truncatable_offset(struct log *log, int64_t offset);
 
+/* A durable flag for the owner, like log_set_incomplete(): a crash has taken committed records that
+ * were not flushed. The checkpointed high watermark shows that only until it is written again. */
+bool log_is_short(const struct log *log);
+MUST_USE int log_set_short(struct log *log, bool is_short, struct err *err);
+
 #endif

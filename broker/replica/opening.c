@@ -14,6 +14,7 @@
  * A partition whose log cannot be opened is closed (withdrawal.h), unless its disk has failed. */
 #include "base/mem.h"
 #include "base/say.h"
+#include "log/loss.h"
 #include "log/replace.h"
 #include "metadata/directory.h"
 #include "replica/found.h"
@@ -280,8 +281,9 @@ static void opened_log(struct apply *a, struct opened *o, const struct image_par
 	}
 	opened_check_end(o, from);
 	withdrawal_note_damage(p);
-	if (log_end_offset(p->log) < o->options.high_watermark && !partition_is_incomplete(p))
-		p->lost_end_offset = o->options.high_watermark;
+	if ((log_end_offset(p->log) < o->options.high_watermark || log_is_short(p->log)) &&
+	    !partition_is_incomplete(p))
+		withdrawal_note(p, HEALTH_SHORT);
 	withdrawal_review(p, from);
 	if (set->options.dir_chosen && !uuid_eq(p->assigned_dir, partition_wanted_dir(p)))
 		set->options.dir_chosen(set->options.ctx, p);

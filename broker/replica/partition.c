@@ -157,7 +157,6 @@ static void partition_lead(struct partition *p, bool is_new_epoch)
 	struct err err = {0};
 
 	p->role = PARTITION_LEADER;
-	p->lost_end_offset = 0;
 	partition_clear_stale(p);
 	if (!is_new_epoch)
 		return;

@@ -273,9 +273,6 @@ struct partition {
 	/* rebuild.h: the last append to a compacted log as it was opened; -1 once it is current */
 	int64_t found_append_ms;
 	int64_t in_sync_ms; /* when it last had all committed records, by the wall clock; or 0 */
-	/* The checkpointed high watermark, if the log was opened without reaching it and may lead
-	 * all the same; 0 otherwise, and once it has led. */
-	int64_t lost_end_offset;
 	struct log *future;       /* while it moves to another directory; else NULL */
 	unsigned future_dir;
 	int64_t future_flush_offset; /* the log end when the swap was first due; -1: not yet */
@@ -317,6 +314,8 @@ enum kafka_error partition_error(const struct partition *p, int32_t leader_epoch
 int64_t partition_log_start_offset(const struct partition *p);
 int64_t partition_log_end_offset(const struct partition *p);
 int64_t partition_high_watermark(const struct partition *p);
+/* Whether it awaits its election as the last leader, with a log that a crash has shortened. */
+bool partition_is_short(const struct partition *p);
 
 /* ---- Appending (leader) -------------------------------------------------------------------- */
 

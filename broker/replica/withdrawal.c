@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/say.h"
+#include "log/loss.h"
 #include "metadata/directory.h"
 #include "replica/fetcher.h"
 
@@ -232,6 +233,13 @@ static bool may_lead_again(const struct partition *p, const struct image_partiti
 	       !has_other_candidate(p, metadata, 0);
 }
 
+/* Whether no election is pending in which it would be preferred to another replica. */
+static bool awaits_no_election(const struct partition *p, const struct image_partition *metadata)
+{
+	return metadata->leader != NO_LEADER || metadata->replicas.count == 1 ||
+	       !replica_is_eligible(metadata, p->set->options.node_id);
+}
+
 static bool is_repaired(const struct partition *p, const struct image_partition *metadata UNUSED)
 {
 	return log_damaged_offset(p->log) < 0;
@@ -261,6 +269,7 @@ static const struct {
 	const char *reason;
 } health_states[HEALTH_COUNT] = {
 	[HEALTH_OK] = {ONLINE, NULL, NULL, NULL},
+	[HEALTH_SHORT] = {ONLINE, NULL, awaits_no_election, NULL},
 	[HEALTH_STALE] = {ONLINE, NULL, NULL, NULL},
 	[HEALTH_DAMAGED] = {OFFLINE_IN_ISR, reports_damage, is_repaired, "its log is damaged"},
 	[HEALTH_EMPTY] = {OFFLINE, has_later_candidate, NULL, "its log is empty"},
@@ -273,6 +282,11 @@ static const struct {
 bool partition_is_withdrawn(const struct partition *p)
 {
 	return p->withdrawal && health_states[p->withdrawal->health].standing != ONLINE;
+}
+
+bool partition_is_short(const struct partition *p)
+{
+	return p->log && partition_has_cause(p, HEALTH_SHORT);
 }
 
 struct uuid partition_wanted_dir(const struct partition *p)
@@ -289,6 +303,8 @@ static void withdrawal_persist(struct partition *p)
 {
 	if (p->log)
 		(void)!log_set_incomplete(p->log, partition_is_incomplete(p), NULL);
+	if (p->log)
+		(void)!log_set_short(p->log, partition_is_short(p), NULL);
 	if (p->log && partition_has_cause(p, HEALTH_DAMAGED))
 		(void)!log_store_damage(p->log, NULL);
 }

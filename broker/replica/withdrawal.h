@@ -17,6 +17,10 @@
 /* By increasing gravity. */
 enum health {
 	HEALTH_OK,
+	/* It is the last leader of a leaderless partition, and has lost committed records that were
+	 * not flushed. It may lead, but its heartbeats make the election wait for the others
+	 * (controller/unclean.c). log_set_short() carries this over a restart. */
+	HEALTH_SHORT,
 	/* It appends nothing until it is rebuilt (rebuild.h), which keeps it out of the ISR. */
 	HEALTH_STALE,
 	/* Its log has unreadable ranges, until they are repaired (repair.h) or deleted.

@@ -289,6 +289,59 @@ static void test_an_accepted_loss_is_forgotten(void **state)
 	assert_true(partition_is_leader(replica(w)));
 }
 
+static void set_leader(struct world *w, int32_t leader)
+{
+	struct partition_change_record r;
+
+	WIRE_INIT(partition_change_record, &r);
+	r.topic_id = TOPIC_ID;
+	r.partition_id = 0;
+	r.leader = leader;
+	world_replay(w, PARTITION_CHANGE_RECORD, &r);
+	world_apply(w);
+}
+
+static int checkpoint_more_records(const char *path)
+{
+	FILE *file = fopen(path, "w");
+
+	assert_non_null(file);
+	fprintf(file, "0\n1\nt 0 %d\n", END_OFFSET + 2);
+	return fclose(file) == 0 ? touch(path) : -1;
+}
+
+static void lose_unflushed_records(struct world *w, int replica_count)
+{
+	create(w, replica_count);
+	set_leader(w, NO_LEADER);
+	restart(w, false);
+	assert_false(partition_is_short(replica(w)));
+	crash_and_lose(w, "replication-offset-checkpoint", checkpoint_more_records);
+}
+
+static void test_a_short_log_is_remembered_until_the_election(void **state)
+{
+	struct world *w = *state;
+
+	lose_unflushed_records(w, 3);
+	for (int i = 0; i < 4; i++) {
+		assert_true(partition_is_short(replica(w)));
+		assert_false(is_withdrawn(w));
+		restart(w, i == 1);
+	}
+	set_leader(w, WORLD_NODE);
+	assert_true(partition_is_leader(replica(w)));
+	set_leader(w, NO_LEADER);
+	restart(w, false);
+	assert_false(partition_is_short(replica(w)));
+}
+
+static void test_the_only_replica_is_never_short(void **state)
+{
+	lose_unflushed_records(*state, 1);
+	assert_false(partition_is_short(replica(*state)));
+}
+
 /* Followers delete their records below the leader's log start offset. */
 static void test_lost_first_segments_do_not_advance_the_log_start(void **state)
 {
@@ -523,6 +576,8 @@ int main(void)
 		ONE(test_an_unclean_election_is_left_to_intact_replicas),
 		ONE(test_an_empty_replica_yields_in_an_unclean_election),
 		ONE(test_an_accepted_loss_is_forgotten),
+		ONE(test_a_short_log_is_remembered_until_the_election),
+		ONE(test_the_only_replica_is_never_short),
 		ONE(test_lost_first_segments_do_not_advance_the_log_start),
 		ONE(test_deleted_first_segments_are_no_damage),
 		ONE(test_retention_on_a_full_disk_is_no_damage),
