@@ -247,6 +247,8 @@ const struct broker_heartbeat_request_log_end *unclean_log_end(const struct part
 /* Returns the replica to elect, or NO_LEADER while the election waits. `default_id` is Apache
  * Kafka's choice: the last known leader, or the first online replica. */
 int32_t unclean_choose(struct partition_change *p, int32_t default_id, bool is_last_leader);
+/* The same for a last leader that is still in the ISR: it wins unless it reports a short log. */
+int32_t unclean_choose_if_short(struct partition_change *p, int32_t leader_id);
 /* Repeats the elections that wait. Due at c->retry_elections_us. */
 void unclean_retry(struct controller *c);
 

@@ -243,10 +243,23 @@ static bool last_known(struct partition_change *p, struct outcome *o)
 	return true;
 }
 
+/* Without ELR, the last leader returns as the only member of the ISR, whatever it has lost. */
+static bool last_in_sync(struct partition_change *p, struct outcome *o)
+{
+	if (p->partition->leader != NO_LEADER || p->replicas.count == 1 || o->isr.count != 1 ||
+	    !is_valid_leader(p, o, o->isr.ids[0]))
+		return false;
+	o->leader = unclean_choose_if_short(p, o->isr.ids[0]);
+	o->is_unclean = o->leader != NO_LEADER && o->leader != o->isr.ids[0];
+	return true;
+}
+
 static void elect(struct partition_change *p, struct outcome *o)
 {
 	int32_t leader = p->partition->leader;
 
+	if (last_in_sync(p, o))
+		return;
 	if (p->election == ELECT_PREFERRED && p->replicas.count &&
 	    is_valid_leader(p, o, p->replicas.ids[0])) {
 		o->leader = p->replicas.ids[0];

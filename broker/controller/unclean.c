@@ -15,7 +15,9 @@
  *
  * A last leader that returns from a power loss may report a high watermark beyond its log end.
  * Electing it would make the others truncate committed records, so the election first waits a few
- * sessions for the brokers that are still down, unless the loss has been accepted. */
+ * sessions for the brokers that are still down, unless the loss has been accepted. Without ELR the
+ * last leader stays in the ISR even after a crash, so its report decides whether its election is a
+ * clean one or one of these. */
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/say.h"
@@ -72,6 +74,13 @@ const struct broker_heartbeat_request_log_end *unclean_log_end(const struct part
 	return end && end->partition_epoch == p->partition->partition_epoch ? end : NULL;
 }
 
+static bool unclean_is_short(const struct partition_change *p, int32_t broker_id)
+{
+	const struct broker_heartbeat_request_log_end *end = unclean_log_end(p, broker_id);
+
+	return end && end->high_watermark > end->end_offset;
+}
+
 /* ---- Waiting --------------------------------------------------------------------------------- */
 
 /* Starts or continues a wait, and returns whether it has time left. */
@@ -98,10 +107,9 @@ static bool unclean_await_report(struct controller *c, int32_t broker_id)
 /* Returns whether the last leader's log is short, and an absent replica still worth waiting for. */
 static bool unclean_await_return(const struct partition_change *p, int32_t leader_id)
 {
-	const struct broker_heartbeat_request_log_end *end = unclean_log_end(p, leader_id);
 	bool waits = false;
 
-	if (!end || end->high_watermark <= end->end_offset)
+	if (!unclean_is_short(p, leader_id))
 		return false;
 	for (uint32_t i = 0; i < p->replicas.count; i++) {
 		int32_t id = p->replicas.ids[i];
@@ -245,4 +253,13 @@ int32_t unclean_choose(struct partition_change *p, int32_t default_id, bool is_l
 			 STR(p->topic->name), p->partition->index, best_id, best->end_offset,
 			 best->last_epoch);
 	return best_id;
+}
+
+int32_t unclean_choose_if_short(struct partition_change *p, int32_t leader_id)
+{
+	if (!unclean_log_end(p, leader_id) && unclean_await_report(p->ch->c, leader_id)) {
+		p->awaits_report = true;
+		return NO_LEADER;
+	}
+	return unclean_is_short(p, leader_id) ? unclean_choose(p, leader_id, true) : leader_id;
 }

@@ -281,6 +281,59 @@ static void test_requested_election_ends_the_wait(void **state UNUSED)
 	assert_int_equal(partition("t", 0)->leader, 4);
 }
 
+static void disable_elr(void)
+{
+	assert_int_equal(set_feature("eligible.leader.replicas.version", 0, 2), 0);
+}
+
+static void test_without_elr_intact_last_leader_is_elected_cleanly(void **state UNUSED)
+{
+	disable_elr();
+	last_leader_returns_alone(50);
+	assert_int_equal(partition("t", 0)->leader, 4);
+	assert_int_equal(partition("t", 0)->recovery, LEADER_RECOVERED);
+}
+
+static void test_without_elr_short_last_leader_waits(void **state)
+{
+	disable_elr();
+	test_short_last_leader_waits_for_the_others(state);
+	assert_list(partition("t", 0)->isr, 1, 3);
+}
+
+static void test_without_elr_the_wait_is_bounded(void **state)
+{
+	disable_elr();
+	test_short_last_leader_waits_for_three_sessions(state);
+}
+
+static void test_without_elr_a_requested_election_ends_the_wait(void **state)
+{
+	disable_elr();
+	test_requested_election_ends_the_wait(state);
+}
+
+static void test_without_elr_the_report_is_awaited(void **state UNUSED)
+{
+	disable_elr();
+	lose_leader("false");
+	report(3, 0, 1, 100);
+	report(4, 1, 1, 50);
+	assert_int_equal(partition("t", 0)->leader, NO_LEADER);
+	report(4, 0, 1, 50);
+	assert_int_equal(partition("t", 0)->leader, 4);
+}
+
+static void test_without_elr_a_sole_replica_never_waits(void **state UNUSED)
+{
+	disable_elr();
+	three_brokers();
+	assert_int_equal(create_manual("t", (int32_t[]){2}, 1), 0);
+	heartbeat(2, true, false);
+	report(2, 1, 1, 50);
+	assert_int_equal(partition("t", 0)->leader, 2);
+}
+
 /* ---- AlterPartition -------------------------------------------------------------------------- */
 
 static int16_t alter_isr(int32_t leader, int32_t epoch_off, const int32_t *isr, int32_t count)
@@ -732,6 +785,12 @@ int main(void)
 		TEST(test_short_last_leader_waits_for_the_others),
 		TEST(test_short_last_leader_waits_for_three_sessions),
 		TEST(test_requested_election_ends_the_wait),
+		TEST(test_without_elr_intact_last_leader_is_elected_cleanly),
+		TEST(test_without_elr_short_last_leader_waits),
+		TEST(test_without_elr_the_wait_is_bounded),
+		TEST(test_without_elr_a_requested_election_ends_the_wait),
+		TEST(test_without_elr_the_report_is_awaited),
+		TEST(test_without_elr_a_sole_replica_never_waits),
 		TEST(test_alter_partition),
 		TEST(test_reassignment),
 		TEST(test_damaged_replicas_hand_over_but_stay_in_the_isr),
