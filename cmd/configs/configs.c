@@ -294,9 +294,10 @@ static int configs_describe(void *ctx, struct err *err)
 		view_drop_uniform(&c->grid, "TYPE");
 		if (count == 1)
 			view_drop_uniform(&c->grid, "ENTITY");
-	}
-	if (rc == 0 && c->format == OUTPUT_TABLE)
+		view_print_wrapped(&c->grid);
+	} else if (rc == 0 && c->format == OUTPUT_TABLE) {
 		grid_print(&c->grid);
+	}
 	return rc;
 }
 

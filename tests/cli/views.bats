@@ -117,6 +117,14 @@ shows()
 		"max.message.bytes 1048588 \(~1.0 MiB\) DEFAULT" "segment.jitter.ms 0 DEFAULT"
 }
 
+@test "configs describe: a broker's long names and values wrap, and stay whole" {
+	typed configs describe --entity-type brokers --all
+	typed configs describe --broker 1 --all
+	shows "transaction.remove.expired.transaction.cleanup.interval.ms" \
+		"log.retention.bytes -1 DEFAULT"
+	out_has org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder
+}
+
 @test "an explicit --output prints the same as in a pipe" {
 	populate
 	for line in "topics describe $T" "groups list --topic $T" "groups describe $T" \

@@ -11,6 +11,7 @@
 
 #define LABEL_WIDTH 12
 #define TRUNCATED_WIDTH_MIN ((size_t)12)
+#define WRAPPED_WIDTH_MIN ((size_t)19) /* the digits of INT64_MAX */
 
 bool view_is_shown(const struct run *run, const struct output_args *args)
 {
@@ -142,6 +143,64 @@ void view_truncate(struct grid *g, const char *title)
 
 		if (text_width(str_of(*cell)) > width)
 			*cell = view_shorten(g->arena, *cell, width);
+	}
+}
+
+/* A cell may wrap after a comma, and a name that fits no line after a period. */
+static struct str view_next_item(const char *text, size_t width_max)
+{
+	size_t len = strcspn(text, ",");
+
+	if (len >= width_max)
+		len = strcspn(text, ".,");
+	return (struct str){text, len + (text[len] != '\0')};
+}
+
+/* `starts` has the position of each column. */
+static void view_print_row(const char *const *cells, const size_t *starts, unsigned count,
+			   size_t width_max)
+{
+	size_t pos = 0;
+
+	for (unsigned i = 0; i < count; i++) {
+		bool is_overrun = i > 0 && pos + 2 > starts[i];
+
+		for (const char *text = cells[i]; *text; is_overrun = false) {
+			const struct str item = view_next_item(text, width_max);
+			size_t width = text_width(item), start = MAX(pos, starts[i]);
+
+			if (is_overrun || (pos > 0 && start + width > width_max)) {
+				print_byte('\n');
+				pos = 0;
+				start = MIN(starts[i], width < width_max ? width_max - width : 0);
+			}
+			print_text("%*s%.*s", (int)(start - pos), "", STR(item));
+			pos = start + width;
+			text += item.len;
+		}
+	}
+}
+
+void view_print_wrapped(const struct grid *g)
+{
+	size_t excess = view_excess_width(g), width_max = text_width_of_stdout();
+	size_t widths[GRID_COLUMNS_MAX] = {0}, starts[GRID_COLUMNS_MAX] = {0};
+
+	for (unsigned i = g->column_count; i-- > 0;) {
+		size_t width = view_column_width(g, i);
+		size_t spare = width - MIN(width, WRAPPED_WIDTH_MIN);
+
+		widths[i] = width - MIN(spare, excess);
+		excess -= width - widths[i];
+	}
+	for (unsigned i = 1; i < g->column_count; i++)
+		starts[i] = starts[i - 1] + widths[i - 1] + 2;
+	print_text("%s", tone_on(TONE_BOLD));
+	view_print_row(g->titles, starts, g->column_count, width_max);
+	print_text("%s\n", tone_off());
+	for (size_t row = 0; row < g->row_count; row++) {
+		view_print_row(view_cell(g, row, 0), starts, g->column_count, width_max);
+		print_byte('\n');
 	}
 }
 

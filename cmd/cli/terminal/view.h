@@ -19,6 +19,9 @@ void view_add_column(struct grid *g, const char *title, const char *const *cells
 void view_drop(struct grid *g, const char *title);
 void view_drop_uniform(struct grid *g, const char *title);
 void view_truncate(struct grid *g, const char *title);
+/* Prints a left-justified table without truncating it. If it is too wide, its columns are narrowed,
+ * and a row continues on the next line after a cell that overflows. */
+void view_print_wrapped(const struct grid *g);
 
 /* Prints a line of a summary, wrapped at spaces. NULL is "unknown". */
 void view_field(struct arena *a, const char *label, const char *text);
