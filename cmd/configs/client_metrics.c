@@ -204,7 +204,7 @@ static int subscription_delete(void *ctx, struct err *err)
 	struct change items[] = {{STR_LIT("interval.ms"), STR_NULL, true},
 				 {STR_LIT("match"), STR_NULL, true},
 				 {STR_LIT("metrics"), STR_NULL, true}};
-	struct changes changes = {items, ARRAY_LEN(items)};
+	struct changes changes = {items, ARRAY_LEN(items), .deletes_entity = true};
 	int rc = c->run->is_apache ? 0 : subscription_warn_missing(c, c->entities.names[0], err);
 
 	if (rc == 0)

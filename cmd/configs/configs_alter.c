@@ -289,7 +289,7 @@ int resource_alter(struct configs *c, const struct str *names, size_t count,
 	alter_make_operations(&a);
 	if (a.type->resource == CONFIG_RESOURCE_BROKER_LOGGER)
 		rc = alter_check_loggers(&a, err);
-	else
+	else if (!changes->deletes_entity)
 		rc = alter_warn_risks(&a, err);
 	if (rc == 0)
 		rc = configs_undo_read(c, names, count, a.operations, changes->count, err);

@@ -53,6 +53,7 @@ struct change {
 struct changes {
 	struct change *items; /* deletions first */
 	size_t count;
+	bool deletes_entity; /* by naming all configs that it may have */
 };
 
 struct configs {

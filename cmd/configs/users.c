@@ -198,7 +198,7 @@ users_changes(struct run *run, const struct users_args *args,
 			value = arena_printf(a, "%s,password=%s", value, args->password);
 		items[i] = (struct change){str_of(name), str_of(value), verb_is(run, "delete")};
 	}
-	return (struct changes){items, count};
+	return (struct changes){.items = items, .count = count};
 }
 
 static int users_change(void *ctx, struct err *err)

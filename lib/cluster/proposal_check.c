@@ -325,10 +325,7 @@ int proposal_check(const struct proposal *p, struct client *client, struct risks
 		default: break;
 		}
 	}
-
-	bool can_describe = !out->has_outage && !bootstraps_from_controllers(client);
-
-	if (rc == 0 && proposal_judge_overrides(p, can_describe ? client : NULL, out, NULL) < 0)
+	if (rc == 0 && proposal_judge_overrides(p, out->has_outage ? NULL : client, out, NULL) < 0)
 		rc = err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
 	return rc;
 }

@@ -119,6 +119,8 @@ static enum config_source override_source(const struct proposed *change)
 		return CONFIG_SOURCE_TOPIC;
 	if (change->owner_type == CONFIG_RESOURCE_GROUP)
 		return CONFIG_SOURCE_GROUP;
+	if (change->owner_type == CONFIG_RESOURCE_CLIENT_METRICS)
+		return CONFIG_SOURCE_CLIENT_METRICS;
 	return change->owner.len > 0 ? CONFIG_SOURCE_DYNAMIC_BROKER
 				     : CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER;
 }
@@ -132,6 +134,8 @@ static const char *override_text(const struct proposed *change, struct arena *a)
 		type = "topic";
 	else if (change->owner_type == CONFIG_RESOURCE_GROUP)
 		type = "group";
+	else if (change->owner_type == CONFIG_RESOURCE_CLIENT_METRICS)
+		type = "subscription";
 	else if (change->owner.len == 0)
 		return arena_printf(a, "%.*s of all brokers", STR(change->name));
 	return arena_printf(a, "%.*s of %s %.*s", STR(change->name), type, STR(change->owner));
@@ -222,7 +226,8 @@ int proposal_judge_overrides(const struct proposal *p, struct client *client, st
 			     struct losses *losses)
 {
 	static const enum config_resource types[] = {CONFIG_RESOURCE_TOPIC, CONFIG_RESOURCE_BROKER,
-						     CONFIG_RESOURCE_GROUP};
+						     CONFIG_RESOURCE_GROUP,
+						     CONFIG_RESOURCE_CLIENT_METRICS};
 	const struct judgement j = {p->arena, client, risks, losses};
 	int rc = 0;
 

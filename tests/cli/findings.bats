@@ -92,6 +92,15 @@ terminal()
 	out_has "did you mean log.roll.ms?"
 }
 
+@test "findings: unsetting what a subscription does not have" {
+	local unset=(configs alter --client-metrics "$T" --dry-run --delete-config)
+
+	kavka client-metrics create "$T" --metrics org.
+	wait_for 60 is_silent "${unset[@]}" metrics
+	says "no override to remove: match of subscription $T;" "${unset[@]}" match,metrics
+	is_silent client-metrics delete "$T"
+}
+
 @test "findings: deleting offsets that the group does not have" {
 	kavka topics create "$T" "$T-other" -p 2 --wait
 	kavka groups reset "$T" -t "$T:0" --to-earliest --execute
@@ -158,4 +167,18 @@ terminal()
 	wait_for 60 says "would need missing voters: 3" "${remove[@]}" 2
 	wait_for 60 is_silent "${remove[@]}" 3
 	says "incomplete" "${remove[@]}" 2 -b 127.0.0.1:1
+}
+
+@test "findings: unsetting through a controller" {
+	local address entity
+
+	kavka lab reset --quiet
+	lab_up 1
+	address=$(kavka quorum describe --status | grep -oP 'CONTROLLER://\K[^"]+')
+	for entity in --broker-defaults --broker=1; do
+		set -- configs alter --bootstrap-controller "$address" "$entity"
+		says "no override to remove: log.roll.ms" "$@" --delete-config log.roll.ms
+		is_silent "$@" --add-config log.roll.ms=1000000
+		wait_for 60 is_silent "$@" --delete-config log.roll.ms --dry-run
+	done
 }
