@@ -87,6 +87,8 @@ static const struct opt acls_opts[] = {
 	 .help = "With --producer: also IdempotentWrite, which brokers before 3.0 require."},
 	{"force", OPT_FLAG, AT(force), .summary = "Remove without prompting",
 	 .help = "Remove without prompting for confirmation."},
+	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN,
+	 .help = "Only show what would be added or removed."},
 	OPT_END,
 };
 
@@ -99,7 +101,7 @@ static const struct command *const acls_verbs[] = {
 	VERB("add", .also = "create grant", .flag = "add", .act = acls_add, .object = "topic",
 	     .words = "[topic ...]", .summary = "add ACLs",
 	     .options = "allow-principal deny-principal allow-host deny-host operation producer "
-			"consumer idempotent",
+			"consumer idempotent dry-run",
 	     .most_used = "allow-principal deny-principal operation producer consumer group "
 			  "cluster resource-pattern-type",
 	     .examples = EXAMPLES(
@@ -108,7 +110,7 @@ static const struct command *const acls_verbs[] = {
 	VERB("remove", .also = "rm delete revoke", .flag = "remove", .act = acls_remove,
 	     .object = "topic", .words = "[topic ...]", .summary = "remove ACLs",
 	     .options = "allow-principal deny-principal allow-host deny-host operation producer "
-			"consumer idempotent",
+			"consumer idempotent dry-run",
 	     .most_used = "allow-principal deny-principal operation producer consumer group "
 			  "cluster resource-pattern-type force",
 	     .examples =
@@ -136,7 +138,7 @@ static const struct example acls_examples[] = {
 };
 
 static const struct opt_group acls_opt_groups[] = {
-	{"Actions", "list add remove force"},
+	{"Actions", "list add remove force dry-run"},
 	{"Resources", "topic group cluster transactional-id delegation-token user-principal "
 		      "resource-pattern-type"},
 	{"Principals and operations",
@@ -589,11 +591,27 @@ static int add_start(struct acls_command *c, const struct wanted *w, struct call
 			add->fresh[add->fresh_count++] = w->entries[i];
 	}
 	free(known.items);
-	if (add->fresh_count == 0)
+	if (add->fresh_count == 0 || c->args->dry_run)
 		return rc;
 	call.request = acls_create_request(a, add->fresh, add->fresh_count);
 	add->call = admin_batch_add(&c->batch, call);
 	return 0;
+}
+
+static void print_dry_run(const struct acls_command *c, const struct acl *acls, size_t count)
+{
+	bool is_removal = verb_is(c->run, "remove");
+
+	for (size_t i = 0; i < count; i++) {
+		const struct acl *acl = &acls[i];
+
+		if (c->format == OUTPUT_JSON)
+			print_json(acl, is_removal ? "would remove" : "would add");
+		else
+			output_say("Would %s " ENTRY_FORMAT " on " RESOURCE_FORMAT ".\n",
+				   is_removal ? "remove" : "add", ENTRY_ARGS(acl),
+				   RESOURCE_ARGS(acl));
+	}
 }
 
 static int add_report(struct acls_command *c, const struct wanted *w, const struct addition *add,
@@ -613,7 +631,9 @@ static int add_report(struct acls_command *c, const struct wanted *w, const stru
 				   ", entry=" ENTRY_FORMAT ") already exists.\n",
 				   RESOURCE_ARGS(acl), ENTRY_ARGS(acl));
 	}
-	if (count == 0)
+	if (c->args->dry_run)
+		print_dry_run(c, fresh, count);
+	if (!add->call)
 		return 0;
 	if (c->format != OUTPUT_JSON) {
 		output_say("Adding ACLs for resource `ResourcePattern" RESOURCE_FORMAT "`: \n ",
@@ -709,6 +729,31 @@ static void remove_note(struct acls_command *c, const struct delete_acls_respons
 		print_json(&acl, "removed");
 }
 
+static void remove_warn_absent(const struct acls_command *c, const struct acl *resource)
+{
+	if (!c->run->is_apache)
+		output_warn(c->run,
+			    "there is no such ACL to remove for '%.*s'; compare its pattern type, "
+			    "operation and host with kavka acls list",
+			    STR(resource->name));
+}
+
+/* DescribeAcls takes the same filters as DeleteAcls, but one for each request. */
+static int remove_preview(struct acls_command *c, const struct wanted *w, struct err *err)
+{
+	const struct acl *filters = w->entry_count ? w->entries : &w->resource;
+	struct acl_list matched = {0};
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < MAX(w->entry_count, 1); i++)
+		rc = acls_describe_await(c, acls_describe_start(c, &filters[i]), &matched, err);
+	print_dry_run(c, matched.items, matched.count);
+	if (rc == 0 && matched.count == 0)
+		remove_warn_absent(c, &w->resource);
+	free(matched.items);
+	return rc;
+}
+
 /* A filter can fail, and so can each ACL that it matches. Returns the first error. */
 static int remove_take(struct acls_command *c, const struct acl *resource,
 		       const struct delete_acls_response *response, struct err *err)
@@ -733,11 +778,8 @@ static int remove_take(struct acls_command *c, const struct acl *resource,
 	}
 	if (rc == 0 && !c->run->is_apache && c->format != OUTPUT_JSON)
 		output_say("Removed %d ACL%s.\n", removed, removed == 1 ? "" : "s");
-	if (rc == 0 && !c->run->is_apache && removed == 0)
-		output_warn(c->run,
-			    "there is no such ACL to remove for '%.*s'; compare its pattern type, "
-			    "operation and host with kavka acls list",
-			    STR(resource->name));
+	if (rc == 0 && removed == 0)
+		remove_warn_absent(c, resource);
 	return rc;
 }
 
@@ -777,6 +819,11 @@ static int acls_remove(void *ctx, struct err *err)
 	const struct wanted_list *wanted = &c->wanted;
 	int rc = 0;
 
+	if (c->args->dry_run) {
+		for (size_t i = 0; rc == 0 && i < wanted->count; i++)
+			rc = remove_preview(c, &wanted->items[i], err);
+		return rc;
+	}
 	if (c->args->force || (!c->run->is_apache && !isatty(STDIN_FILENO)))
 		return remove_all(c, wanted->items, wanted->count, err);
 	for (size_t i = 0; rc == 0 && i < wanted->count; i++) {

@@ -124,6 +124,22 @@ terminal()
 	says "no such ACL to remove for 'pay.*';" acls remove pay 'pay.*' --force
 }
 
+@test "findings: a dry run of acls has them too, and changes nothing" {
+	local acl=("$T" --deny-principal User:eve --operation Read)
+
+	says "list: 'dry.*';" acls add 'dry.*' --deny-principal User:eve --dry-run
+	says "no such ACL to remove" acls remove 'dry.*' --dry-run
+	run -0 kavka acls add "${acl[@]}" --dry-run
+	out_has "Would add (principal=User:eve"
+	run -0 kavka acls add "${acl[@]}" --operation Write --json
+	[ "$(jq -r .result <<<"$output" | xargs)" = "added added" ]
+	wait_for 60 is_silent acls remove "$T" --dry-run
+	run -0 kavka acls --remove --topic "${acl[@]}" --force --dry-run --json
+	[ "$(jq -r '.result, .operation' <<<"$output" | xargs)" = "would remove READ" ]
+	run -0 kavka acls remove "$T" --force
+	out "Removed 2 ACLs."
+}
+
 @test "findings: likely typos get a note" {
 	says "did you mean --partitions 3?" topics create "$T" 3 --dry-run
 	is_silent topics create 2 3 --dry-run

@@ -134,6 +134,8 @@ CASES = [
     Case("acls list --json a-@"),
     Case("acls check --json b-@ --consumer --group g-@"),
     Case("acls check --json b-@ --principal User:u-@"),
+    Case(f"acls add --json b-@ {ACL} --dry-run"),
+    Case(f"acls remove --json {ACL} --dry-run"),
     Case(f"acls add --json {ACL}", [], "acls list --json a-@"),
     Case(f"acls remove --json --force {ACL}", [f"acls add {ACL}"], "acls list --json a-@",
          unrepeatable="DeleteAcls"),

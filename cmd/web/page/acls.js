@@ -42,7 +42,7 @@ function addAcl(done) {
 	openDialog({
 		title: "Add an ACL",
 		button: "Add",
-		warnsAfter: true,
+		warns: true,
 		fields: [
 			{
 				name: "principal",
@@ -80,7 +80,7 @@ function removeAcl(acl, done) {
 		title: "Remove this ACL?",
 		text: `${principal}: ${permissionType} ${operation} on ${resourceType} ${name}`,
 		button: "Remove",
-		warnsAfter: true,
+		warns: true,
 		isHarmful: true,
 		order: () => order("remove", acl),
 		done,

@@ -73,7 +73,7 @@ export function values(form) {
  * With `preview(answer)` the button first runs the order's `--dry-run`, shows what that gives, and
  * changes something only when it is pressed again. `check(values, signal)` does the same with
  * commands of its own, and resolves to { node, isRefused }. With `warns`, a second press is needed
- * only if the dry run prints warnings. `warnsAfter` shows those of a command that has no dry run.
+ * only if the dry run prints warnings.
  *
  * `ready` is a promise that `order` depends on. `isService`: the command changes a registry or a
  * Connect cluster. `isSecret`: its line may hold a password, and does not outlive the dialog. */
@@ -171,11 +171,9 @@ export function openDialog({ title, text, fields = [], order, button, done, ...m
 
 	async function execute(filled) {
 		const answer = await (isSecret ? run : shellRun)(order(filled), closed.signal);
-		const warnings = more.warnsAfter && warningsOf(answer);
 
 		dialog.close();
 		done?.(answer, filled);
-		if (warnings) openNotice("Done, with warnings", ...warnings);
 	}
 
 	changed();
