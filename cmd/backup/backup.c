@@ -186,6 +186,7 @@ static int backup_drop_hidden(struct backup *b, struct err *err)
 	err_set(&why, E_KAFKA, "ACLs hide it; allow Describe on it, or use --exclude-topic");
 	for (size_t i = 0; i < hidden.count; i++)
 		selection_drop(job, hidden.names[i], &why);
+	job->is_visible_only |= hidden.count > 0;
 	return rc;
 }
 
@@ -208,6 +209,7 @@ static int backup_read_spec(struct backup *b, struct err *err)
 	b->may_miss_topics =
 		b->spec.scope_count == 0 || !(b->spec.scopes[0].sections & SPEC_TOPICS);
 	job->is_partial |= b->may_miss_topics;
+	job->is_visible_only |= b->spec.is_visible_only;
 	if (!b->may_miss_topics && job->dropped.count == 0)
 		b->state.excluded = job->args->exclude_topic;
 	/* `kavka apply --prune` of the stored definition must not delete the omitted topics. */

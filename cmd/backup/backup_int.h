@@ -42,6 +42,7 @@ struct job {
 	struct progress progress;
 	bool is_partial;       /* some of the request was not done: EXIT_PARTIAL */
 	bool has_stale_groups; /* a backup has kept the offsets of earlier runs */
+	bool is_visible_only;  /* ACLs keep a topic out of a backup's selection */
 };
 
 /* Checks the command line. E_USAGE. Call job_finish() in any case. */

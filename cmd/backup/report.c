@@ -54,6 +54,8 @@ static void report_json(const struct job *job, const struct report_row *row)
 	json_out_int(&j, "backupTimeMs", row->topic->run->time_ms);
 	if (job->transfer)
 		report_json_outcome(&j, job, row);
+	if (job->is_visible_only)
+		json_out_bool(&j, "visibleOnly", true);
 	json_out_close(&j, '}');
 	print_byte('\n');
 }

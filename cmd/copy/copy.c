@@ -324,6 +324,8 @@ static void copy_print_json(void *ctx, const struct copy_result *r)
 	json_out_str(&j, "outcome", str_of(outcomes[r->outcome]));
 	if (r->outcome != COPY_OK)
 		json_out_str(&j, "error", str_of(r->error));
+	if (r->is_visible_only)
+		json_out_bool(&j, "visibleOnly", true);
 	json_out_close(&j, '}');
 	print_byte('\n');
 }

@@ -184,7 +184,8 @@ struct copying {
 	size_t known_count, known_cap;
 	struct str *missing; /* names in options.from of topics that do not exist */
 	size_t missing_count;
-	struct retry retry; /* has started once it has planned */
+	bool is_visible_only; /* ACLs hide a topic that options.from matches */
+	struct retry retry;   /* has started once it has planned */
 	struct relay relay;
 	bool is_until_future; /* options.until is a time that had not come when it was planned */
 	bool is_stopping;

@@ -233,6 +233,7 @@ void copying_each_topic(const struct copying *c,
 			.error = t->failure.code ? err_message(&t->failure) : t->warning,
 			.is_created = t->target->is_created,
 			.is_unverified = t->is_unverified,
+			.is_visible_only = c->is_visible_only,
 			.copied_count = t->copied_count,
 			.written_count = c->written_count,
 		};
@@ -251,6 +252,7 @@ void copying_each_topic(const struct copying *c,
 						.to = str_of(c->options.to),
 						.group = group,
 						.outcome = COPY_FAILED,
+						.is_visible_only = c->is_visible_only,
 						.error = "the topic does not exist"});
 }
 

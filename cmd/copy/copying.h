@@ -76,9 +76,10 @@ enum copy_outcome {
 struct copy_result {
 	struct str from, to, group;
 	enum copy_outcome outcome;
-	const char *error;  /* its cause, unless it is COPY_OK */
-	bool is_created;    /* the target, by this run */
-	bool is_unverified; /* a rollback of the source could not be ruled out */
+	const char *error;    /* its cause, unless it is COPY_OK */
+	bool is_created;      /* the target, by this run */
+	bool is_unverified;   /* a rollback of the source could not be ruled out */
+	bool is_visible_only; /* ACLs keep another source out of the run */
 	int64_t copied_count;
 	int64_t written_count; /* copying_written_count(), of all topics */
 };

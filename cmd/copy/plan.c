@@ -262,7 +262,8 @@ static int plan_find_hidden(struct copying *c, const struct plan *all, struct er
 		hidden_suspect(&hidden, absent[i]);
 	if (rc == 0 && count > 0)
 		rc = hidden_confirm(&hidden, c->source.client, err);
-	if (rc == 0 && hidden.count > 0)
+	c->is_visible_only = rc == 0 && hidden.count > 0;
+	if (c->is_visible_only)
 		c->options.warn(c->options.ctx, arena_printf(a, "not authorized to describe %s",
 							     hidden_text(&hidden)));
 	else if (rc == 0 && hidden_warning(&hidden))

@@ -23,6 +23,7 @@ int checks_visibility(struct migrate *m, struct err *err)
 	spec_init(&spec);
 	rc = spec_read(&spec, m->source.client, &query, err);
 	m->may_miss_topics = rc == 0 && !(spec.scopes[0].sections & SPEC_TOPICS);
+	m->is_visible_only = spec.is_visible_only;
 	if (rc == 0 && !m->may_miss_topics && !output_is_quiet())
 		spec_print_messages(m->run->name, &spec.notes);
 	spec_fini(&spec);

@@ -62,6 +62,7 @@ struct migrate {
 	uint64_t late_acls_hash; /* of their ACLs when they were last protected */
 	bool has_protection_failed;
 	bool may_miss_topics; /* the source's ACLs seem to hide some */
+	bool is_visible_only; /* that, or they deny a name in --topic */
 
 	struct topic_findings *findings; /* for each of transfer_topics(); NULL: not known */
 	bool is_renumbered;              /* any of them */

@@ -240,14 +240,16 @@ static int64_t topic_amount(const struct migrate *m, const struct transfer_topic
 	return amount;
 }
 
-static void topic_open_json(struct json_out *j, const struct transfer_topic *topic,
-			    const char *status)
+static void topic_open_json(struct json_out *j, const struct migrate *m,
+			    const struct transfer_topic *topic, const char *status)
 {
 	json_out_open(j, NULL, '{');
 	json_out_text(j, "type", "topic");
 	json_out_str(j, "topic", topic->name);
 	json_out_text(j, "status", status);
 	json_out_int(j, "partitions", topic->part_count);
+	if (m->is_visible_only)
+		json_out_bool(j, "visibleOnly", true);
 }
 
 bool report_migration(struct migrate *m)
@@ -275,7 +277,7 @@ bool report_migration(struct migrate *m)
 			 grid_int(&grid, topics[i]->part_count), grid_int(&grid, amount));
 		if (m->format != OUTPUT_JSON)
 			continue;
-		topic_open_json(&j, topics[i], topic_status(topics[i]));
+		topic_open_json(&j, m, topics[i], topic_status(topics[i]));
 		json_out_int(&j, is_dry ? "pendingOffsets" : "copied", amount);
 		json_out_text(&j, "outcome",
 			      transfer_status_name(transfer_topic_status(topics[i])));
@@ -372,7 +374,7 @@ static bool report_compared(struct migrate *m, const struct transfer_topic *topi
 		grid_row(grid, cells);
 	if (m->format != OUTPUT_JSON)
 		return is_same;
-	topic_open_json(&j, topic, is_same && !topic->has_other_layout ? "same" : "different");
+	topic_open_json(&j, m, topic, is_same && !topic->has_other_layout ? "same" : "different");
 	for (size_t i = 0; i < VERIFY_KIND_COUNT; i++)
 		json_out_int(&j, kinds[i].name, result->counts[i]);
 	json_out_bool(&j, "activeOnSource", result->has_producers);

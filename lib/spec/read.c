@@ -131,6 +131,7 @@ static int read_check_names(struct reader *r, const struct scope *scope, struct 
 	rc = hidden_confirm(&denied, r->client, err);
 	if (denied.count == 0)
 		return rc;
+	spec->is_visible_only = true;
 	spec_message_add(&spec->notes, &spec->arena, (struct spec_place){0},
 			 "not authorized to describe %s", hidden_text(&denied));
 	return can_continue ? 0 : hidden_refuse(&denied, r->client, err);
@@ -146,6 +147,7 @@ static int read_check_topics(struct reader *r, const struct spec_query *query, u
 
 	if (rc == 0 && !(filter && filter_literal(filter)))
 		rc = read_check_visibility(r, scope, complete, err);
+	r->into->is_visible_only |= !(*complete & SPEC_TOPICS);
 	filter_free(filter);
 	return rc;
 }

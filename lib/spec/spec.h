@@ -119,6 +119,7 @@ struct spec {
 	size_t topic_cap, acl_cap, quota_cap, broker_cap, scope_cap;
 	struct spec_messages notes; /* omissions while reading, with their reasons */
 	bool may_be_stale;          /* the controller did not respond while it was read */
+	bool is_visible_only;       /* a note reports denied or hidden topics */
 	/* The strimzi.io/cluster label of the resources so far, which must all agree. */
 	struct spec_config strimzi_cluster;
 };

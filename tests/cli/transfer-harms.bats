@@ -174,3 +174,21 @@ placed()
 	run -0 a restore saved --topic "$T"
 	[[ $output != *acl* ]]
 }
+
+@test "the JSON of backup, migrate, copy and export marks a hidden topic" {
+	local marks='select(.topic or .from) | .visibleOnly' topics
+
+	create a "$T-seen"
+	create a "$T-hidden"
+	a acls add "$T-hidden" --deny-principal 'User:*'
+	wait_for 60 eval '! a topics describe "$T-hidden"'
+	for topics in "$T-.*=true" "$T-seen|$T-hidden=true" "$T-s.*=null"; do
+		set -- "${topics%=*}" --dry-run --output json
+		a backup saved -t "$@" | jq "$marks" >marks
+		a migrate --to "$OTHER" -t "$@" | jq "$marks" >>marks
+		a copy "$1" 'to-%t' "${@:2}" | jq "$marks" | uniq >>marks
+		[ "$(grep -cx "${topics#*=}" marks)" = 3 ]
+	done
+	a export "$T-seen,$T-hidden" --json | jq -e '.partial == ["topics"]'
+	a acls remove "$T-hidden" --force
+}
