@@ -154,6 +154,7 @@ int targets_create_missing(struct copying *c, struct copy_topic *const *topics, 
 		.created = target_created,
 		.refused = target_refused,
 		.validates_only = c->options.is_dry,
+		.presumes_created = true,
 		.ctx = c,
 	};
 	struct target_topic *missing = arena_array(&c->session_arena, count, sizeof(*missing));

@@ -564,22 +564,28 @@ static int targets_create_chunk(const struct targets_creation *how, struct targe
 	}
 	if (rc != 0 || entry_count == 0)
 		return rc;
-	rc = client_create_topics(how->to, entries, entry_count, how->validates_only, arena,
-				  &response, err);
+
+	struct call call = client_create_topics_call(how->to, entries, entry_count,
+						     how->validates_only, arena);
+
+	rc = client_call_one(how->to, &call, arena, (void **)&response, err);
 	if (rc != 0)
 		return rc;
+
+	bool owns_existing = how->presumes_created && call.was_sent && !how->validates_only;
+
 	for (int32_t i = 0; i < response->topics_count; i++) {
 		const struct create_topics_response_creatable_topic_result *result =
 			&response->topics[i];
+		bool exists = result->error_code == KERR_TOPIC_ALREADY_EXISTS;
 
 		for (size_t j = 0; j < count; j++) {
 			if (!str_eq(topics[j].name, result->name))
 				continue;
-			topics[j].is_created = !result->error_code;
+			topics[j].is_created = !result->error_code || (exists && owns_existing);
 			if (topics[j].is_created && how->created)
 				how->created(how->ctx, &topics[j], omitted[j]);
-			if (rc < 0 || !result->error_code ||
-			    result->error_code == KERR_TOPIC_ALREADY_EXISTS)
+			if (rc < 0 || !result->error_code || exists)
 				continue;
 			admin_error(err, result->error_code, result->error_message,
 				    "topic '%.*s' cannot be created", STR(result->name));

@@ -52,6 +52,9 @@ struct targets_creation {
 	 * targets get an override wherever a default could lose their records. */
 	struct str sample;
 	bool validates_only; /* all else is as if the topics were created */
+	/* After a lost response, a topic that exists counts as created. It may be another client's,
+	 * so the caller must not take it for empty. */
+	bool presumes_created;
 	/* May change topic->source and clear its error, which otherwise fails the call. May be
 	 * NULL. What `from` has supplied is valid until `created`. */
 	int (*adjust)(void *ctx, struct target_topic *topic, struct arena *arena, struct err *err);

@@ -22,8 +22,8 @@ MASKS = [
     (r"\d{4}-\d\d-\d\d[T ][\d:.,]+", "TIME"),
     (r"-?\b(\d[\d.]* ?(ms|[smh]|seconds?))+\b", "DURATION"),
     (r"(?m)^.*(% used|its clock and).*", r"MEASURED \1"),
-    # Notes on the objects of concurrent runs, and on which attempt created a topic.
-    (r"(?m)^kavka.*(more items? than the input|share groups, whose|: made topic).*\n", ""),
+    # Notes on the objects of concurrent runs.
+    (r"(?m)^kavka.*(more items? than the input|share groups, whose).*\n", ""),
 ]
 # Members that a failover changes.
 PLACEMENT = r"(?i)leader|isr|elr|replica|broker|controller|observer|size|bytes"

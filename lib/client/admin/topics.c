@@ -2,10 +2,9 @@
 
 #include "client/admin/admin.h"
 
-int client_create_topics(struct client *c,
-			 const struct create_topics_request_creatable_topic *topics, size_t count,
-			 bool validates_only, struct arena *arena,
-			 struct create_topics_response **out, struct err *err)
+struct call client_create_topics_call(struct client *c,
+				      const struct create_topics_request_creatable_topic *topics,
+				      size_t count, bool validates_only, struct arena *arena)
 {
 	const struct create_topics_request request = {
 		.topics = (struct create_topics_request_creatable_topic *)topics,
@@ -14,10 +13,19 @@ int client_create_topics(struct client *c,
 			(int32_t)client_config_int(client_config_of(c), CC_REQUEST_TIMEOUT_MS),
 		.validate_only = validates_only,
 	};
-	struct call call = {.target = TO_CONTROLLER,
-			    .api_key = API_CREATE_TOPICS,
-			    .request = &request,
-			    .is_repeatable = true};
+
+	return (struct call){.target = TO_CONTROLLER,
+			     .api_key = API_CREATE_TOPICS,
+			     .request = arena_memdup(arena, &request, sizeof(request)),
+			     .is_repeatable = true};
+}
+
+int client_create_topics(struct client *c,
+			 const struct create_topics_request_creatable_topic *topics, size_t count,
+			 bool validates_only, struct arena *arena,
+			 struct create_topics_response **out, struct err *err)
+{
+	struct call call = client_create_topics_call(c, topics, count, validates_only, arena);
 
 	return client_call_one(c, &call, arena, (void **)out, err);
 }

@@ -11,6 +11,10 @@ MUST_USE int client_create_topics(struct client *c,
 				  const struct create_topics_request_creatable_topic *topics,
 				  size_t count, bool validates_only, struct arena *arena,
 				  struct create_topics_response **out, struct err *err);
+/* Its call, which borrows the topics. Afterwards, `was_sent` tells whether a response was lost. */
+struct call client_create_topics_call(struct client *c,
+				      const struct create_topics_request_creatable_topic *topics,
+				      size_t count, bool validates_only, struct arena *arena);
 
 /* A request with `count` topics to fill in, for callers with their own timeout or scheduling. */
 struct create_topics_request *client_create_topics_request(struct arena *arena, size_t count,
