@@ -189,7 +189,7 @@ struct copying {
 	struct relay relay;
 	bool is_until_future; /* options.until is a time that had not come when it was planned */
 	bool is_stopping;
-	bool is_repetition_noted;
+	bool is_repetition_noted, is_partitioner_noted;
 	bool must_fence; /* an earlier session may have left a transaction open */
 	int64_t copied_count;
 	int64_t written_count; /* committed `printed_count` */

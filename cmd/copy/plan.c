@@ -422,6 +422,24 @@ static bool plan_must_grow(const struct copy_topic *t)
 	       !t->target->is_shared && !t->target->cannot_grow;
 }
 
+/* The command of --pipe may change keys, which are then hashed in any layout. */
+static void plan_check_partitioner(struct copying *c)
+{
+	if (c->options.partitioner == KEY_PARTITIONER_NONE || c->options.pipe ||
+	    c->plan_count == 0 || c->is_partitioner_noted)
+		return;
+	for (size_t i = 0; i < c->plan_count; i++) {
+		const struct copy_topic *t = c->plan[i];
+
+		if (t->layout == LAYOUT_BY_KEY ||
+		    (t->target->partition_count < t->part_count && !plan_must_grow(t)))
+			return;
+	}
+	c->is_partitioner_noted = true;
+	copying_warn(c, "--partitioner has no effect: records keep their partitions, unless the "
+			"target has another partition count when the copy begins");
+}
+
 int plan_grow_targets(struct copying *c, struct err *err)
 {
 	struct copy_topic **growing = xcalloc(c->plan_count + 1, sizeof(struct copy_topic *));
@@ -459,6 +477,8 @@ int plan_grow_targets(struct copying *c, struct err *err)
 			STR(t->name), t->part_count, STR(target->name), STR(target->name),
 			t->part_count);
 	}
+	if (rc == 0)
+		plan_check_partitioner(c);
 	return rc;
 }
 

@@ -91,6 +91,9 @@ placed()
 	err_has "--partitioner librdkafka"
 	is_silent a copy "$T-java" "$T-b"
 	is_silent a copy "$T" "$T-c" --partitioner librdkafka
+	for name in --dry-run --no-commit; do
+		warns "--partitioner has no effect" a copy "$T" "$T-d" --partitioner java "$name"
+	done
 	keyed "$T-c" 6 librdkafka
 	[ "$(placed "$T-c" | wc -l)" = 20 ]
 }
