@@ -1,7 +1,8 @@
 /* Inside `copy`. The planner, the reader, the data path, the creation of targets and the retry
  * rule are lib/transfer's.
  *
- *	copying.c	sessions: joining the group, moving records, recovering from failures
+ *	copying.c	sessions: joining the group, committing, recovering from failures
+ *	copy_batch.c	selecting, placing and sending the records of a batch
  *	plan.c		which topics are copied to which, from where to where
  *	targets.c	the configs of new target topics, and checks of existing ones
  *	checkpoint.c	the committed offsets: reading, validating and writing them
@@ -249,6 +250,19 @@ void copying_warn(const struct copying *c, const char *fmt, ...) PRINTF_LIKE(2, 
 void copying_fail(struct copying *c, int code, const char *fmt, ...) PRINTF_LIKE(3, 4);
 /* Before anything is sent: opens a transaction if there is to be one. */
 MUST_USE int copying_begin(struct copying *c, struct err *err);
+/* Commits what was sent together with its offsets. Waits. */
+MUST_USE int copying_commit(struct copying *c, struct err *err);
+/* Whether options.records_max is reached. */
+bool copying_is_full(const struct copying *c);
+bool copying_may_take(const struct copying *c, const struct copy_part *part);
+
+/* copy_batch.c */
+/* Unless it fails or the run is to end, the whole batch is taken: the consumer is past it. */
+MUST_USE int copy_batch(struct copying *c, const struct reading *b, struct err *err);
+/* Accounts for a deletion or a truncation that has moved the reader. */
+void copy_note_jump(struct copying *c, struct copy_part *part, const struct reading *b);
+/* The producer's delivery callback; `ctx` is the run. */
+void copy_delivered(void *ctx, const struct producer_report *report);
 /* The target partition of a record; -1: the producer chooses. `from` is NULL if the key is not that
  * of a source record. */
 int32_t copying_place(const struct copying *c, const struct copy_part *from, struct copy_target *to,
@@ -355,6 +369,7 @@ int outcome_skip_topic(struct copying *c, struct copy_topic *t, const struct err
 int outcome_skip_target(struct copying *c, struct str name, const struct err *why);
 /* Whether the record, which is about to be sent, must be committed by itself. */
 bool outcome_take_suspect(struct copy_part *part, const struct record *r);
+bool outcome_is_denial(const struct err *err);
 /* Whether there may be several targets. */
 bool outcome_isolates_targets(const struct copying *c);
 /* Skips the topics that ACLs deny, with two requests for each topic. */

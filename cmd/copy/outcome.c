@@ -50,6 +50,11 @@ int outcome_skip_topic(struct copying *c, struct copy_topic *t, const struct err
 	return 0;
 }
 
+bool outcome_is_denial(const struct err *err)
+{
+	return err->code == E_KAFKA && err->kafka_error == KERR_TOPIC_AUTHORIZATION_FAILED;
+}
+
 bool outcome_isolates_targets(const struct copying *c)
 {
 	return c->pattern && strstr(c->options.to, "%t");
