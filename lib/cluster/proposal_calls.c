@@ -246,5 +246,5 @@ void proposal_find_losses(struct losses *l, struct client *c, struct call *const
 		else
 			losses_of_call(l, c, calls[i], may_wait);
 	}
-	proposal_judge_overrides(&configs, may_wait ? c : NULL, NULL, l);
+	proposal_judge_overrides(&configs, may_wait ? c : NULL, NULL, l, NULL);
 }

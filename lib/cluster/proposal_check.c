@@ -325,7 +325,7 @@ int proposal_check(const struct proposal *p, struct client *client, struct risks
 		default: break;
 		}
 	}
-	if (rc == 0 && proposal_judge_overrides(p, out->has_outage ? NULL : client, out, NULL) < 0)
-		rc = err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
+	if (rc == 0)
+		rc = proposal_judge_overrides(p, out->has_outage ? NULL : client, out, NULL, err);
 	return rc;
 }

@@ -181,7 +181,8 @@ static int override_order(const void *left, const void *right)
 }
 
 /* Sorts the changes, whose owners are of one type, and describes each owner once. */
-static int overrides_judge(const struct judgement *j, struct proposed *changes, size_t count)
+static int overrides_judge(const struct judgement *j, struct proposed *changes, size_t count,
+			   struct err *err)
 {
 	struct str *owners = arena_array(j->arena, count, sizeof(*owners));
 	struct str *keys = arena_array(j->arena, count, sizeof(*keys));
@@ -203,7 +204,8 @@ static int overrides_judge(const struct judgement *j, struct proposed *changes, 
 	};
 	struct config_stream stream;
 	struct admin_batch batch;
-	bool is_interrupted = false;
+	const struct client_broker *nodes;
+	int rc = 0;
 
 	admin_batch_init(&batch, j->client, true);
 	admin_configs_start(&stream, &batch, &query);
@@ -211,19 +213,21 @@ static int overrides_judge(const struct judgement *j, struct proposed *changes, 
 		struct describe_configs_response_result *current = NULL;
 		struct err why = {0};
 
-		if (is_interrupted || admin_configs_next(&stream, &current, &why) < 0 ||
+		if (rc < 0 || admin_configs_next(&stream, &current, &why) < 0 ||
 		    current->error_code != KERR_NONE)
 			current = NULL;
-		is_interrupted |= why.code == E_INTERRUPTED;
+		if (why.code == E_INTERRUPTED ||
+		    (why.code == E_UNREACHABLE && client_brokers(j->client, &nodes) == 0))
+			rc = err_set(err, why.code, "%s", err_message(&why));
 		while (next < count && str_eq(changes[next].owner, owners[i]))
 			override_judge(j, &changes[next++], current);
 	}
 	admin_batch_fini(&batch);
-	return is_interrupted ? E_INTERRUPTED : 0;
+	return rc;
 }
 
 int proposal_judge_overrides(const struct proposal *p, struct client *client, struct risks *risks,
-			     struct losses *losses)
+			     struct losses *losses, struct err *err)
 {
 	static const enum config_resource types[] = {CONFIG_RESOURCE_TOPIC, CONFIG_RESOURCE_BROKER,
 						     CONFIG_RESOURCE_GROUP,
@@ -250,7 +254,7 @@ int proposal_judge_overrides(const struct proposal *p, struct client *client, st
 				proposal_add(&to_compare, *change);
 		}
 		if (to_compare.count > 0)
-			rc = overrides_judge(&j, to_compare.changes, to_compare.count);
+			rc = overrides_judge(&j, to_compare.changes, to_compare.count, err);
 	}
 	return rc;
 }

@@ -22,9 +22,9 @@ bool retention_adds_policy(const char *policy, const char *before, const char *a
 void proposal_add_unset_retention(struct proposal *p, size_t first, enum config_resource type,
 				  struct str owner);
 /* Judges each PROPOSE_OVERRIDE, for whichever of `risks` and `losses` is not NULL. Without a client
- * the current values are unknown. 0 or E_INTERRUPTED. */
+ * the current values are unknown. 0, E_INTERRUPTED, or E_UNREACHABLE if bootstrapping fails. */
 int proposal_judge_overrides(const struct proposal *p, struct client *client, struct risks *risks,
-			     struct losses *losses);
+			     struct losses *losses, struct err *err);
 
 /* proposal_access.c */
 void proposal_judge_acl(const struct acl *acl, struct arena *arena, struct risks *out);
