@@ -68,7 +68,7 @@ if(KAVKA_FUZZ)
 endif()
 
 # Benchmark programs: run by tests/bench/run, not by ctest.
-add_library(kavka_bench_measure STATIC EXCLUDE_FROM_ALL tests/bench/measure.c)
+add_library(kavka_bench_measure STATIC EXCLUDE_FROM_ALL tests/bench/measure.c tests/bench/load.c)
 target_link_libraries(kavka_bench_measure PUBLIC kavka_base)
 add_library(kavka_bench_peer STATIC EXCLUDE_FROM_ALL tests/bench/peer.c)
 target_link_libraries(kavka_bench_peer PUBLIC kavka_bench_measure kavka_wire)
@@ -81,8 +81,15 @@ add_executable(bench_client EXCLUDE_FROM_ALL tests/bench/client.c)
 target_link_libraries(bench_client PRIVATE kavka_bench_measure kavka_client)
 add_custom_target(bench DEPENDS bench_produce bench_fetch bench_latency bench_groups
 	bench_transactions bench_limit bench_client)
-# The benchmark of librdkafka's makers, in the documentation of Debian's package.
+add_test(NAME bench.figures
+	COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/bench/test_figures.py)
 pkg_check_modules(rdkafka QUIET IMPORTED_TARGET rdkafka)
+if(rdkafka_FOUND)
+	add_executable(bench_client_rdkafka EXCLUDE_FROM_ALL tests/bench/client_rdkafka.c)
+	target_link_libraries(bench_client_rdkafka PRIVATE kavka_bench_measure PkgConfig::rdkafka)
+	add_dependencies(bench bench_client_rdkafka)
+endif()
+# The benchmark of librdkafka's makers, in the documentation of Debian's package.
 set(rdkafka_performance /usr/share/doc/librdkafka-dev/examples/rdkafka_performance.c)
 if(rdkafka_FOUND AND EXISTS ${rdkafka_performance})
 	pkg_get_variable(rdkafka_include rdkafka includedir)

@@ -73,12 +73,17 @@ class Broker:
     def data_directories(self):
         return [self.directory / "data"]
 
+    def pids(self):
+        return [self.pid]
+
     def wait_in_sync(self, topic):
         """Until every node knows the topic; a single broker does once it is created."""
 
     def log_files(self, topic, partitions):
+        """Segments and their indexes. Other files may be renamed at any time."""
         return [path for data in self.data_directories() for partition in range(partitions)
-                for path in (data / f"{topic}-{partition}").iterdir()]
+                for path in (data / f"{topic}-{partition}").iterdir()
+                if path.suffix in (".log", ".index", ".timeindex")]
 
     def wait_until_idle(self):
         """Returns the CPU time that it has used since its start."""
@@ -162,6 +167,9 @@ class Nodes(Broker):
 
     def wait_in_sync(self, topic):
         self.cluster.wait_in_sync(topic)
+
+    def pids(self):
+        return [node.pid for node in self.cluster.up()]
 
     def cpu_seconds(self):
         return sum(node.cpu_seconds() for node in self.cluster.up())

@@ -1,7 +1,7 @@
 /* An application on lib/client, the same for every broker:
  *
  *	bench_client produce TOPIC COUNT VALUES RATE WARM_UP [CONFIG=VALUE...]
- *	bench_client consume TOPIC COUNT PARTITIONS [CONFIG=VALUE...]
+ *	bench_client consume TOPIC COUNT OFFSETS [CONFIG=VALUE...]
  *	bench_client share TOPIC COUNT [CONFIG=VALUE...]
  *
  * `produce` sends lines of the file VALUES with random keys: COUNT records, or with 0 until
@@ -9,37 +9,21 @@
  * line after WARM_UP records. Each later record carries its scheduled time in a header, from which
  * both sides count its latency, so that a stall is not hidden.
  *
- * `consume` assigns itself the partitions, because the baseline has no groups. `share` joins the
- * share group of group.id. Each prints one JSON line; any error ends it with status 1. */
+ * `consume` assigns itself the partitions, because the baseline has no groups. OFFSETS lists where
+ * it starts in each, separated by commas. `share` joins the share group of group.id, and prints an
+ * empty line at its first record. Each prints one JSON line; any error ends it with status 1. */
 #include "client/consumer/consumer.h"
 #include "client/producer/producer.h"
+#include "load.h"
 #include "measure.h"
 
 #include "base/mem.h"
 #include "base/rng.h"
 
-#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define KEY_COUNT 100000
-#define RECORDS_PER_POLL 64
-#define SILENCE_S 120
-
-struct values {
-	struct slice *items;
-	size_t count;
-};
-
-struct totals {
-	long records;
-	uint64_t bytes, wire_bytes; /* of keys and values; of Fetch responses */
-	double start;
-	double *latencies;
-	long latency_count, latency_cap;
-};
 
 static volatile sig_atomic_t is_stopping;
 static struct err err;
@@ -50,22 +34,10 @@ static void check(int rc)
 		bench_die("bench_client: %s", err_message(&err));
 }
 
-static void totals_add_latency(struct totals *t, uint64_t scheduled_us, double now)
+static void announce_start(void)
 {
-	if (t->latency_count == t->latency_cap) {
-		t->latency_cap = t->latency_cap ? t->latency_cap * 2 : 1 << 16;
-		t->latencies = xrealloc(t->latencies, (size_t)t->latency_cap * sizeof(double));
-	}
-	t->latencies[t->latency_count++] = now - (double)scheduled_us / 1e6;
-}
-
-static void totals_print(struct totals *t)
-{
-	printf("{\"seconds\": %.6f, ", bench_now() - t->start);
-	if (t->latency_count > 0)
-		bench_print_quantiles("latency_us", t->latencies, t->latency_count, ", ");
-	printf("\"records\": %ld, \"bytes\": %" PRIu64 ", \"wire_bytes\": %" PRIu64 "}\n",
-	       t->records, t->bytes, t->wire_bytes);
+	putchar('\n');
+	fflush(stdout);
 }
 
 static struct client *open_client(enum client_role role, char **pairs)
@@ -78,27 +50,6 @@ static struct client *open_client(enum client_role role, char **pairs)
 		check(client_config_set_pair(config, *pairs, &err));
 	check(client_new(&client, config, &options, &err));
 	return client;
-}
-
-static struct values values_read(const char *path)
-{
-	struct values values = {0};
-	FILE *file = fopen(path, "re");
-	char *line = NULL;
-	size_t cap = 0;
-
-	if (!file)
-		bench_die("%s: cannot be read", path);
-	for (ssize_t len; (len = getline(&line, &cap, file)) > 0;) {
-		values.items = xrealloc(values.items, (values.count + 1) * sizeof(*values.items));
-		values.items[values.count++] =
-			(struct slice){NULL, (uint8_t *)xstrdup(line), (size_t)len - 1};
-	}
-	free(line);
-	fclose(file);
-	if (values.count == 0)
-		bench_die("%s: is empty", path);
-	return values;
 }
 
 static void produce_delivered(void *ctx, const struct producer_report *report)
@@ -155,10 +106,8 @@ static void produce(struct str topic, long count, char **args)
 		record.value = values.items[rng_below(&rng, values.count)];
 		check(producer_send_wait(p, &record, &err));
 		t.bytes += record.key.len + record.value.len;
-		if (rate > 0 && i == warm_up_count) {
-			putchar('\n');
-			fflush(stdout);
-		}
+		if (rate > 0 && i == warm_up_count)
+			announce_start();
 		if (i % RECORDS_PER_POLL == 0)
 			producer_poll(p, 0);
 	}
@@ -183,17 +132,20 @@ static void consume_batch(struct totals *t, const struct consumer_batch *batch, 
 	t->records += (long)batch->count;
 }
 
-/* Without partitions, in a share group. Its clock starts at the first record, because a broker may
+/* Without offsets, in a share group. Its clock starts at the first record, because a broker may
  * delay the assignment by a heartbeat interval. */
-static void consume(struct str topic, long count, size_t partition_count, char **pairs)
+static void consume(struct str topic, long count, const char *offset_list, char **pairs)
 {
+	size_t partition_count;
+	int64_t *offsets = offsets_parse(offset_list, &partition_count);
 	struct consumer_options options = {.is_share = partition_count == 0};
 	struct position *positions = xcalloc(partition_count + 1, sizeof(*positions));
 	struct totals t = {0};
 	struct consumer *k;
 
 	for (size_t i = 0; i < partition_count; i++)
-		positions[i] = (struct position){topic, (int32_t)i, 0, .leader_epoch = -1};
+		positions[i] = (struct position){topic, (int32_t)i, offsets[i], .leader_epoch = -1};
+	free(offsets);
 	check(consumer_new(&k, open_client(CLIENT_CONSUMER, pairs), &options, &err));
 	t.start = bench_now();
 	check(options.is_share ? consumer_subscribe(k, &topic, 1, &err)
@@ -210,8 +162,10 @@ static void consume(struct str topic, long count, size_t partition_count, char *
 				  count);
 		if (rc == 0)
 			continue;
-		if (options.is_share && t.records == 0)
+		if (options.is_share && t.records == 0) {
 			t.start = now;
+			announce_start();
+		}
 		consume_batch(&t, &batch, now);
 		last = now;
 	}
@@ -228,9 +182,9 @@ int main(int argc, char **argv)
 	if (argc >= 7 && strcmp(argv[1], "produce") == 0)
 		produce(str_of(argv[2]), count, argv + 4);
 	else if (argc >= 5 && strcmp(argv[1], "consume") == 0)
-		consume(str_of(argv[2]), count, strtoul(argv[4], NULL, 10), argv + 5);
+		consume(str_of(argv[2]), count, argv[4], argv + 5);
 	else if (argc >= 4 && strcmp(argv[1], "share") == 0)
-		consume(str_of(argv[2]), count, 0, argv + 4);
+		consume(str_of(argv[2]), count, "", argv + 4);
 	else
 		bench_die("usage: bench_client produce|consume|share TOPIC COUNT ...");
 	return 0;

@@ -9,6 +9,7 @@ import time
 
 import harness
 from brokers import CONNECT_JVM_OPTS, WAIT_S, implementation, wait_for
+from conditions import Meter
 from figures import columns
 from jobs import Cluster, collect, record_count, require, running
 from workloads import values
@@ -51,7 +52,7 @@ class Source:
     def __init__(self, worker, name, topic, config):
         self.worker, self.broker, self.name, self.topic = worker, worker.broker, name, topic
         self.broker.run("topics", "create", topic, "--wait")
-        self.cpu_before = worker.cpu_seconds()
+        self.meter = Meter(worker)
         worker.rest("PUT", f"{name}/config", config)
 
     def check_running(self):
@@ -81,7 +82,7 @@ class Source:
         The clock starts at the timestamp of the first, which leaves out the connector's start."""
         end = first_offset + count
         self.wait_for_records(end)
-        result = {"ended": time.time(), "cpu": self.worker.cpu_seconds() - self.cpu_before,
+        result = {"ended": time.time(), **self.meter.read(),
                   "peak_mb": self.worker.memory_mb("VmHWM"), "records": count}
         result["seconds"] = result["ended"] - int(self.record(first_offset, "%T")) / 1000
         result["last"] = json.loads(self.record(end - 1, "%s"))
@@ -201,7 +202,7 @@ def stream(options, directory, figures):
         source.wait_for_records(1)
         with worker.suspended():
             postgres.insert(name, 2, count)
-            source.cpu_before = worker.cpu_seconds()
+            source.meter = Meter(worker)
         result = postgres.finish(source, "c", 1, count)
         postgres.sql(f"DROP TABLE {name}")
         return result

@@ -9,6 +9,21 @@ from statistics import median
 
 # A figure that is worse than the earlier release's by more than this fraction is a regression.
 TOLERANCE = 0.1
+# From this utilization on, threads mostly wait for a processor, and work is batched as it queues.
+SATURATION = 0.85
+SATURATED, NOT_LEVEL = "†", "‡"
+LEGEND = {
+    SATURATED: f"Taken at saturation: the processors were at least {SATURATION:.0%} busy.",
+    NOT_LEVEL: "Apache's broker was not warmed up until its CPU time was level, which can favor "
+               "kavka.",
+}
+
+
+class Rounds(list):
+    """A contender's result in each round, and their conditions; None where unknown."""
+
+    utilization = None
+    is_level = None
 
 
 def text(value):
@@ -56,10 +71,28 @@ def storage(directory):
     return kind if kind == "tmpfs" else f"{kind} on {source}"
 
 
+def column(rounds, get):
+    """The conditions are inherited, unless the results have a utilization of their own."""
+    figures = Rounds(map(get, rounds))
+    if isinstance(rounds, Rounds):
+        figures.utilization, figures.is_level = rounds.utilization, rounds.is_level
+    if all("utilization" in result for result in rounds):
+        known = [result["utilization"] for result in rounds if result["utilization"] is not None]
+        figures.utilization = round(median(known), 2) if known else None
+    return figures
+
+
 def columns(results, get):
-    """Extracts one figure from each broker's results."""
+    """Extracts one figure, or one part of the result, from each contender's rounds."""
     get = get if callable(get) else lambda result, key=get: result[key]
-    return {name: [get(result) for result in rounds] for name, rounds in results.items()}
+    return {name: column(rounds, get) for name, rounds in results.items()}
+
+
+def marks(row, name):
+    """The symbols of LEGEND that apply to a contender's figure."""
+    is_saturated = row.get("utilization", {}).get(name, 0) >= SATURATION
+    is_level = row.get("is_level", {}).get(name, True)
+    return SATURATED * is_saturated + NOT_LEVEL * (not is_level)
 
 
 def by_round(over, under):
@@ -97,7 +130,9 @@ class Figures:
     def __init__(self, directory):
         self.sections = []
         self.storage = storage(directory)
-        print(f"machine: {machine()}\nstorage: {self.storage}", flush=True)
+        print(f"machine: {machine()}\nstorage: {self.storage}")
+        for mark, meaning in LEGEND.items():
+            print(mark, meaning)
 
     def begin(self, name, about):
         self.sections.append({"name": name, "about": about, "storage": self.storage, "rows": []})
@@ -113,22 +148,27 @@ class Figures:
             "ratio_ranges": {other: extremes for other in ("apache", "before")
                              if (extremes := ratio_range(results, other))},
         }
+        for condition in "utilization", "is_level":
+            row[condition] = {name: value for name, rounds in results.items()
+                              if (value := getattr(rounds, condition, None)) is not None}
         self.sections[-1]["rows"].append(row)
         print(self.line(row), flush=True)
 
     @staticmethod
     def line(row):
         values = row["values"]
-        third = values.get("baseline", values.get("kcat"))
+        texts = {name: marks(row, name) + text(value) for name, value in values.items()}
+        shown = "apache", "kavka", "kcat" if "kcat" in values else "baseline"
         of_baseline = None
         if "kavka" in values and "baseline" in values:
-            ours = values["kavka"]
-            of_baseline = quotient(ours, third) if is_rate(row) else quotient(third, ours)
+            ours, least = values["kavka"], values["baseline"]
+            of_baseline = quotient(ours, least) if is_rate(row) else quotient(least, ours)
         unit = row["unit"] + (" (kcat)" if "kcat" in values else "")
-        return (f"{row['title']:48}{text(values.get('apache')):>10}{text(values.get('kavka')):>10}"
-                f"{text(third):>10} {unit:11}{comparison(row, 'apache'):23} "
+        return (f"{row['title']:48}" + "".join(f"{texts.get(name, '-'):>10}" for name in shown)
+                + f" {unit:11}{comparison(row, 'apache'):23} "
                 + (f"{of_baseline:<12.0%}" if of_baseline else " " * 12)
-                + (f"before: {text(values['before'])}" if "before" in values else "")).rstrip()
+                + (f"before: {texts['before']}, ratio {comparison(row, 'before') or '-'}"
+                   if "before" in values else "")).rstrip()
 
     def print_regressions(self):
         lines = []

@@ -9,10 +9,10 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 import zlib
 
 from brokers import Kavka, wait_for
+from conditions import Meter
 from figures import columns
 from mirror_maker import MirrorMaker
 
@@ -100,11 +100,11 @@ def running(program):
 def timed(command, stdout=subprocess.DEVNULL):
     """From exec to exit. A child of Python inherits its peak memory, so GNU time measures that."""
     with tempfile.NamedTemporaryFile("r") as peak:
-        begin, before = time.monotonic(), resource.getrusage(resource.RUSAGE_CHILDREN)
+        meter, before = Meter(), resource.getrusage(resource.RUSAGE_CHILDREN)
         subprocess.run(["time", "-f", "%M", "-o", peak.name, *command], check=True, stdout=stdout)
-        seconds, after = time.monotonic() - begin, resource.getrusage(resource.RUSAGE_CHILDREN)
+        result, after = meter.read(), resource.getrusage(resource.RUSAGE_CHILDREN)
         user = after.ru_utime - before.ru_utime
-        return {"seconds": seconds, "user": user, "cpu": user + after.ru_stime - before.ru_stime,
+        return {**result, "user": user, "cpu": user + after.ru_stime - before.ru_stime,
                 "peak_mb": int(peak.read()) / 1024}
 
 
@@ -128,11 +128,11 @@ def migrate_rounds(options, directory, codec):
             results = {name: timed(source.command("migrate", "--to", targets[name].address,
                                                   "--topic", topic, binary=binary))
                        for name, binary in options.binaries.items()}
-            before = mirror and mirror.cpu_seconds()
+            meter = Meter(mirror)
         if mirror:
             seconds = wait_for("MirrorMaker", lambda: (
                 mirror.target.offsets(mirror.remote_topic) >= count * (number + 1)))
-            results["apache"] = {"seconds": seconds, "cpu": mirror.cpu_seconds() - before,
+            results["apache"] = {**meter.read(), "seconds": seconds,
                                  "peak_mb": mirror.memory_mb("VmHWM")}
         with suspended():
             expected = source.contents(topic)
@@ -189,10 +189,10 @@ def backup_round(binaries, source, topic, count):
                "disk": ["dd", "if=/dev/zero", "bs=1M", f"count={size}B", "status=none"]}
     for name, command in writers.items():
         with open(file, "wb") as out:
-            begin = time.monotonic()
+            meter = Meter()
             subprocess.run(command, check=True, stdout=out)
             os.fsync(out.fileno())
-            results[name] = {"seconds": time.monotonic() - begin}
+            results[name] = meter.read()
         require(file.stat().st_size > 0.95 * size, f"{name} wrote less than the backup")
         file.unlink()
         os.sync()

@@ -5,9 +5,9 @@ import os
 import shutil
 import subprocess
 import sys
-import time
 
 from brokers import implementation
+from conditions import Meter
 from figures import columns
 from harness import SUPPORT
 
@@ -44,11 +44,12 @@ def measure(bench):
     for number in range(bench.options.rounds + 1):
         for name, rounds in results.items():
             kind, binary = implementation(bench.options, name)
-            begin = time.monotonic()
+            meter = Meter()
             output = runners[kind](["sh", "-ec", TEST, binary], bench.directory / "test-cluster")
-            ms = (time.monotonic() - begin) * 1000
+            result = meter.read()
             if sorted(map(int, output.split())) != list(range(1, RECORD_COUNT + 1)):
                 sys.exit(f"{name}: the consumer did not receive the records")
             if number > 0:
-                rounds.append({"ms": ms})
-    bench.figures.add("start, topic, produce, consume, clean up", columns(results, "ms"), "ms")
+                rounds.append(result)
+    bench.figures.add("start, topic, produce, consume, clean up",
+                      columns(results, lambda r: r["seconds"] * 1000), "ms")

@@ -1,16 +1,19 @@
 """The tables of docs/performance.md and README.md: selected figures, in readable units.
 
 A page marks the place of a table with `<!-- figures: NAME -->` and `<!-- end of figures -->`.
+Sections may come from different runs, so a table's notes name each row's version and machine.
 """
 
 import re
 from dataclasses import dataclass
 
-from figures import ratio_text, rounded, text
+from figures import LEGEND, marks, ratio_text, rounded, text
 
 COLUMNS = {"kavka": "kavka", "apache": "Apache Kafka", "baseline": "baseline", "kcat": "kcat"}
 SECONDS = {"ns each": 1e-9, "us": 1e-6, "us/request": 1e-6, "ms": 1e-3, "s": 1.0}
 BROKER_CPU = "CPU time of the broker"
+NODES_CPU = "CPU time of the three nodes"
+FOOTNOTES = "¹²³⁴⁵⁶⁷⁸⁹"
 
 
 @dataclass(frozen=True)
@@ -22,6 +25,12 @@ class Row:
     section: str
     title: str
     detail: str | None = None
+
+
+def steady_rows(label: str, detail: str) -> list[Row]:
+    return [Row(f"{label}, {rate:,} records/s{client}", section, f"{rate} records/s", detail)
+            for section, client in (("steady", ""), ("steady_librdkafka", ", librdkafka"))
+            for rate in (1000, 10000)]
 
 
 START = Row("start to ready, empty directory", "start", "start to ready")
@@ -72,11 +81,14 @@ TABLES = {
         Row("produce with gzip", "gzip", "records produced", BROKER_CPU),
         Row("produce with gzip, batches of 16 KiB", "gzip_small", "records produced", BROKER_CPU),
         Row("consume, 100 partitions", "keyed_100", "records consumed", BROKER_CPU),
+        Row("consume over TLS", "tls", "records consumed", BROKER_CPU),
+        Row("consume from a cold cache", "catch_up", "records consumed", BROKER_CPU),
         Row("consume in a share group", "share", SHARE.title, BROKER_CPU),
         Row("three replicas, at each cluster's maximum rate", "replicated", REPLICATED.title,
-            "CPU time of the three nodes"),
+            NODES_CPU),
         Row("three replicas, at the same rate", "replicated", "at half of the lower maximum",
-            "CPU time of the three nodes"),
+            NODES_CPU),
+        *steady_rows("steady load", NODES_CPU),
     ],
     "latency": [
         Row("one node, `acks=1`: acknowledgement, median", "latency", "1000 records/s, ack p50"),
@@ -84,6 +96,7 @@ TABLES = {
         Row("the same, to a consumer, p99", "latency", "1000 records/s, end to end p99"),
         Row("three replicas, `acks=all`: acknowledgement, median", "replicas", "acks=all, ack p50"),
         Row("the same, p99", "replicas", "acks=all, ack p99"),
+        *steady_rows("steady load, p99", "ack p99"),
         Row("three replicas under the same heavy load, p99", "replicated",
             "at half of the lower maximum", "ack p99"),
         Row("acknowledgement beside a cold reader, p99", "catch_up", "producer's ack p99"),
@@ -135,8 +148,18 @@ def quantity(value: float, unit: str) -> tuple[str, float]:
     return f"{text(value / scale)} {unit}", rounded(value / scale) * scale
 
 
+def origin(section: dict) -> str:
+    version, processors = section["version"].split(" (")[0], section["machine"].split(", Linux")[0]
+    remark = "" if "utilization" in section["rows"][0] else "; saturation was not recorded"
+    return f"{version} on {processors.replace('(R)', '')}{remark}."
+
+
 def table(rows: list[Row], sections: dict, columns: list[str]) -> str:
+    """Leaves out the rows of sections that have not been measured."""
+    rows = [row for row in rows if row.section in sections]
     figures = [find(row, sections) for row in rows]
+    origins = list(dict.fromkeys(origin(sections[row.section]) for row in rows))
+    footnotes = dict(zip(origins, FOOTNOTES if len(origins) > 1 else [""]))
     columns = [name for name in columns if any(name in f["values"] for f in figures)]
     lines = [["", COLUMNS["kavka"], COLUMNS["apache"], "ratio", *(COLUMNS[c] for c in columns)],
              ["---", *["---:"] * (3 + len(columns))]]
@@ -144,11 +167,15 @@ def table(rows: list[Row], sections: dict, columns: list[str]) -> str:
         texts, printed = {}, {}
         for name, value in figure["values"].items():
             texts[name], printed[name] = quantity(value, figure["unit"])
+            texts[name] = f"{marks(figure, name)} {texts[name]}".strip()
         if printed.get("apache"):
             texts["ratio"] = ratio_text(printed["kavka"] / printed["apache"])
         cells = [texts.get(name, "") for name in ("kavka", "apache", "ratio", *columns)]
-        lines.append([row.label, *cells])
-    return "".join("| " + " | ".join(cells) + " |\n" for cells in lines)
+        lines.append([f"{row.label} {footnotes[origin(sections[row.section])]}".strip(), *cells])
+    body = "".join("| " + " | ".join(cells) + " |\n" for cells in lines)
+    notes = [f"{mark} {note}".strip() for note, mark in footnotes.items()]
+    notes += [f"{mark} {meaning}" for mark, meaning in LEGEND.items() if mark in body]
+    return "\n".join([body, *notes, ""])
 
 
 def with_tables(page: str, sections: dict) -> str:

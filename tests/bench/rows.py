@@ -14,13 +14,13 @@ import connect
 import counts
 import jobs
 import one_test
-from brokers import JVM_OPTS, Apache, Baseline, Broker, Kavka, implementation
-from figures import columns
-from harness import CACHE, SUPPORT
-from workloads import NODE_SETTINGS, Workloads
+from brokers import JVM_OPTS, Apache, Baseline, Broker, Kavka, Nodes, implementation
+from conditions import Meter, Trend
+from figures import Rounds, columns
+from harness import SUPPORT
+from workloads import NEWEST_LIBRDKAFKA, NODE_SETTINGS, Workloads
 
 COUNTED_REQUESTS = 2000
-WARM_UP_MB, WARM_UP_S, REPLICAS_WARM_UP_S = 300, 15, 45
 # Of one CreateTopics request.
 TOPIC_PARTITIONS_MAX = 5000
 # Apache Kafka's start with more takes minutes.
@@ -46,8 +46,14 @@ class Bench:
         self.options, self.directory, self.figures = options, directory, figures
         self.started = []
         self.topics = 0
+        self.nodes, self.nodes_stack = [], contextlib.ExitStack()
+
+    def close_nodes(self):
+        self.nodes_stack.close()
+        self.nodes = []
 
     def close(self):
+        self.close_nodes()
         for broker in reversed(self.started):
             broker.stop()
         self.started = []
@@ -67,14 +73,15 @@ class Bench:
 
     @functools.cached_property
     def brokers(self):
-        """The brokers that most rows share, started on first use. They are warmed up first, because
-        a JVM is slow until it has compiled its hot code."""
-        brokers = self.start_all(self.fresh("shared"))
-        for broker in brokers:
-            self.program("produce", broker, "warm-up", WARM_UP_MB, 100, 16384, 1)
-            self.program("fetch", broker, "warm-up", 65536)
-            broker.forget(self.options.build / "kavka", "warm-up")
-        return brokers
+        """The brokers that most rows share, started on first use."""
+        return self.start_all(self.fresh("shared"))
+
+    def shared_nodes(self):
+        """Each contender's cluster, from the first use until close_nodes()."""
+        if not self.nodes:
+            clusters = self.three_nodes(self.new_name(), **NODE_SETTINGS)
+            self.nodes = list(map(Nodes, self.nodes_stack.enter_context(clusters)))
+        return self.nodes
 
     @functools.cached_property
     def workloads(self):
@@ -82,23 +89,52 @@ class Bench:
 
     def program(self, name, broker, *args):
         command = [self.options.build / f"bench_{name}", broker.address, *map(str, args)]
-        before = broker.cpu_seconds()
+        meter = Meter(broker)
         result = json.loads(subprocess.check_output(command))
-        return {**result, "cpu_us": (broker.cpu_seconds() - before) * 1e6}
+        return meter.read() | result
 
-    def rounds(self, measure, contenders=None):
-        """Measures the contenders in turn. Returns each one's results, without the first round."""
+    def new_name(self):
+        self.topics += 1
+        return f"bench-{self.topics}"
+
+    def round(self, measure, contender, trend=None):
+        topic = self.new_name()
+        with trend.round() if trend else contextlib.nullcontext():
+            meter = Meter()
+            result = measure(contender, topic)
+            result = meter.read() | result
+        if isinstance(contender, Broker):
+            contender.forget(self.options.build / "kavka", topic)
+        return result
+
+    def warm_up(self, measure, apache):
+        """With the measured load itself: a JVM compiles only the code that it runs, so plaintext
+        does not warm up TLS, nor do large batches warm up small ones. Returns whether the
+        broker's CPU time became level."""
+        trend, begin = Trend(apache), time.monotonic()
+        while True:
+            self.round(measure, apache, trend)
+            seconds = time.monotonic() - begin
+            if trend.is_level() or seconds >= self.options.warm_up:
+                break
+        print(f"(Apache is {'level' if trend.is_level() else 'not level'} after round "
+              f"{len(trend.costs)}, {seconds:.0f} s: {trend.costs[-1] / trend.costs[0]:.0%} of the "
+              f"first round's CPU time, {trend.compiler_share():.0%} in the compiler)", flush=True)
+        return trend.is_level()
+
+    def rounds(self, measure, contenders=None, warm_up=True):
+        """Measures the contenders in turn, after a round that does not count or Apache's warm-up.
+        Returns each one's results."""
         contenders = contenders or self.brokers
-        results = {one.name: [] for one in contenders}
-        for number in range(self.options.rounds + 1):
+        results = {one.name: Rounds() for one in contenders}
+        for one in contenders:
+            if warm_up and one.name == "apache":
+                results[one.name].is_level = self.warm_up(measure, one)
+            else:
+                self.round(measure, one)
+        for _ in range(self.options.rounds):
             for one in contenders:
-                self.topics += 1
-                topic = f"bench-{self.topics}"
-                result = measure(one, topic)
-                if number > 0:
-                    results[one.name].append(result)
-                if isinstance(one, Broker):
-                    one.forget(self.options.build / "kavka", topic)
+                results[one.name].append(self.round(measure, one))
         return results
 
     def load(self, title, amount, work, count=None, at=None):
@@ -109,13 +145,12 @@ class Bench:
         self.figures.add(title, columns(results, lambda r: r[amount] / r["seconds"]), f"{many}/s",
                          at)
         self.figures.add("  CPU time of the broker",
-                         columns(results, lambda r: r["cpu_us"] / r[amount]), f"us/{each}", at)
+                         columns(results, lambda r: r["cpu"] * 1e6 / r[amount]), f"us/{each}", at)
         if not count or not counts.HAVE_STRACE:
             return
         calls, copied = {}, {}
         for broker in self.brokers:
-            self.topics += 1
-            topic = f"bench-{self.topics}"
+            topic = self.new_name()
             made, copies, result = counts.of_broker(
                 broker.pid, lambda b=broker, t=topic: count(b, t))
             calls[broker.name] = [made / result[amount]]
@@ -126,10 +161,11 @@ class Bench:
     def start(self):
         """From exec to ready with an empty directory, and the memory of an idle broker."""
         def measure(broker):
-            seconds = broker.start()
-            memory = broker.memory_mb()
+            meter = Meter()
+            ms = broker.start() * 1000
+            result = {"start": {**meter.read(), "ms": ms}, "mb": broker.memory_mb()}
             broker.stop()
-            return {"ms": seconds * 1000, "mb": memory}
+            return result
 
         results = {}
         for number in range(self.options.rounds + 1):
@@ -137,7 +173,7 @@ class Bench:
                 result = measure(broker)
                 if number > 0:
                     results.setdefault(broker.name, []).append(result)
-        self.figures.add("start to ready", columns(results, "ms"), "ms")
+        self.figures.add("start to ready", columns(columns(results, "start"), "ms"), "ms")
         self.figures.add("resident memory, idle", columns(results, "mb"), "MB")
 
     def one_test(self):
@@ -151,9 +187,9 @@ class Bench:
         def measure(broker, _topic):
             begin = time.monotonic()
             subprocess.run(broker.list_topics(), check=True, stdout=subprocess.DEVNULL)
-            return (time.monotonic() - begin) * 1000
+            return {"ms": (time.monotonic() - begin) * 1000}
 
-        self.figures.add("topics --list", self.rounds(measure), "ms")
+        self.figures.add("topics --list", columns(self.rounds(measure, warm_up=False), "ms"), "ms")
         if counts.HAVE_STRACE:
             self.figures.add("  system calls", {
                 b.name: [counts.of_command(b.list_topics())[0]] for b in self.brokers}, "")
@@ -164,9 +200,6 @@ class Bench:
     def latency(self):
         """One record of 100 B per request at a fixed rate (open loop), acks=1: latency to the
         acknowledgement, and end to end to a consumer."""
-        # Large batches leave the code for small requests uncompiled in a JVM.
-        for broker in self.brokers:
-            self.program("latency", broker, "warm-up-latency", 5000, WARM_UP_S, 100)
         for rate in (5000, 1000, 100):
             results = self.rounds(lambda broker, topic, rate=rate: self.program(
                 "latency", broker, topic, rate, 3, 100))
@@ -235,7 +268,7 @@ class Bench:
                 results = [json.loads(program.communicate()[0]) for program in programs]
                 return {"megabytes": sum(r["megabytes"] for r in results),
                         "seconds": max(r["seconds"] for r in results),
-                        "cpu_us": (broker.cpu_seconds() - before) * 1e6}
+                        "cpu": broker.cpu_seconds() - before}
             return work
 
         self.load("1 producer", "megabytes", measure(1))
@@ -248,15 +281,14 @@ class Bench:
             print("  not measured: there is no source of it (Debian: librdkafka-dev)")
             return
         records = 1000000
-        newest = {**os.environ, "LD_LIBRARY_PATH": str(CACHE / "librdkafka")}
 
         def run(broker, topic, *args):
-            before = broker.cpu_seconds()
+            meter = Meter(broker)
             said = subprocess.run([program, "-b", broker.address, "-t", topic, "-c", str(records),
-                                   "-q", *args], env=newest, check=True, text=True,
+                                   "-q", *args], env=NEWEST_LIBRDKAFKA, check=True, text=True,
                                   capture_output=True).stdout
             found = re.findall(r"(\d+) msgs/s", said)
-            return {"rate": int(found[-1]), "cpu_us": (broker.cpu_seconds() - before) * 1e6}
+            return {"rate": int(found[-1]), **meter.read()}
 
         def measure(broker, topic):
             return {"produced": run(broker, topic, "-P", "-s", "100", "-a", "1"),
@@ -266,11 +298,11 @@ class Bench:
 
     def both_ways(self, results, records):
         for way in "produced", "consumed":
-            able = {name: rounds for name, rounds in results.items() if way in rounds[0]}
-            self.figures.add(f"records {way}", columns(
-                able, lambda r, way=way: r[way]["rate"] / 1000), "1,000/s")
-            self.figures.add("  CPU time of the broker", columns(
-                able, lambda r, way=way: r[way]["cpu_us"] * 1000 / records), "ns each")
+            able = columns({name: rounds for name, rounds in results.items() if way in rounds[0]},
+                           way)
+            self.figures.add(f"records {way}", columns(able, lambda r: r["rate"] / 1000), "1,000/s")
+            self.figures.add("  CPU time of the broker",
+                             columns(able, lambda r: r["cpu"] * 1e9 / records), "ns each")
 
     def java(self):
         """Apache's kafka-producer-perf-test and kafka-consumer-perf-test with their default
@@ -278,7 +310,7 @@ class Bench:
         records = 1000000
 
         def run(broker, tool, *args):
-            before = broker.cpu_seconds()
+            meter = Meter(broker)
             said = subprocess.run([SUPPORT / "apache-bin" / f"kafka-{tool}-perf-test",
                                    "--bootstrap-server", broker.address, *args],
                                   env=OPTIMIZING_JVM, check=True, text=True,
@@ -286,7 +318,7 @@ class Bench:
             # The consumer's last column is the rate without the wait for its group.
             found = re.findall(r"([\d.]+) records/sec" if tool == "producer" else r"([\d.]+)$",
                                said.strip())
-            return {"rate": float(found[-1]), "cpu_us": (broker.cpu_seconds() - before) * 1e6}
+            return {"rate": float(found[-1]), **meter.read()}
 
         def measure(broker, topic):
             result = {"produced": run(broker, "producer", "--topic", topic, "--num-records",
@@ -320,11 +352,10 @@ class Bench:
                             *at])
 
         def run(command, topic, **streams):
-            begin, before = time.monotonic(), os.times().children_user + os.times().children_system
+            meter, before = Meter(), os.times().children_user + os.times().children_system
             subprocess.run([*command, topic], check=True, env=OPTIMIZING_JVM, **streams)
             now = os.times()
-            return {"rate": lines / (time.monotonic() - begin),
-                    "cpu_us": (now.children_user + now.children_system - before) * 1e6}
+            return {**meter.read(), "cpu": now.children_user + now.children_system - before}
 
         results = {name: [] for name in (*self.options.contenders, "kcat")}
         for number in range(self.options.rounds + 1):
@@ -339,10 +370,11 @@ class Bench:
                 if number > 0:
                     rounds.append({"produced": produced, "consumed": consumed})
         for way in "produced", "consumed":
-            self.figures.add(f"lines {way}", columns(
-                results, lambda r, way=way: r[way]["rate"] / 1000), "1,000/s")
-            self.figures.add("  CPU time of the tool", columns(
-                results, lambda r, way=way: r[way]["cpu_us"] * 1000 / lines), "ns each")
+            part = columns(results, way)
+            self.figures.add(f"lines {way}",
+                             columns(part, lambda r: lines / 1000 / r["seconds"]), "1,000/s")
+            self.figures.add("  CPU time of the tool",
+                             columns(part, lambda r: r["cpu"] * 1e9 / lines), "ns each")
 
     def transactions(self):
         """Sequential transactions of one record."""
@@ -359,7 +391,7 @@ class Bench:
             for members in 2, 20, 200:
                 results = self.rounds(
                     lambda broker, _topic, protocol=protocol, members=members: self.program(
-                        "groups", broker, protocol, members), self.brokers[:-1])
+                        "groups", broker, protocol, members), self.brokers[:-1], warm_up=False)
                 title = f"{protocol} group, {members} members join"
                 self.figures.add(title, columns(results, "all_ms"), "ms")
                 self.figures.add("  one more", columns(results, "one_more_ms"), "ms")
@@ -410,18 +442,14 @@ class Bench:
 
     def replicas(self):
         """acks=1 and acks=all to three replicas on three nodes, 1,000 records/s of 100 B."""
-        def measure(c, topic, rate, seconds, acks):
+        def measure(nodes, topic, acks):
             return json.loads(subprocess.check_output(
-                [self.options.build / "bench_latency", c[1].broker, topic, str(rate),
-                 str(seconds), "100", str(acks), "3"]))
+                [self.options.build / "bench_latency", nodes.cluster[1].broker, topic, "1000", "3",
+                 "100", str(acks), "3"]))
 
-        with self.three_nodes("replicas", **NODE_SETTINGS) as clusters:
-            for c in clusters:
-                measure(c, "warm-up", 5000, REPLICAS_WARM_UP_S, -1)
-            for acks, name in (1, "acks=1"), (-1, "acks=all"):
-                results = self.rounds(
-                    lambda c, topic, acks=acks: measure(c, topic, 1000, 3, acks), clusters)
-                self.latencies(results, name, ("p50", "p99"))
+        for acks, name in (1, "acks=1"), (-1, "acks=all"):
+            results = self.rounds(functools.partial(measure, acks=acks), self.shared_nodes())
+            self.latencies(results, name, ("p50", "p99"))
 
     def failover(self):
         """Time from kill -9 of a partition leader to the next acknowledgement of a continuous
@@ -437,24 +465,26 @@ class Bench:
             with subprocess.Popen(
                     [self.options.build / client, "producer", "0", c.bootstrap, topic, "1", "500",
                      "classic", "all", history], stderr=subprocess.DEVNULL,
-                    env={**os.environ, "LD_LIBRARY_PATH": str(CACHE / "librdkafka")}) as writer:
+                    env=NEWEST_LIBRDKAFKA) as writer:
                 while not acknowledged_after(history, 0):
                     time.sleep(0.1)
-                killed_us = time.monotonic_ns() // 1000
+                meter, killed_us = Meter(), time.monotonic_ns() // 1000
                 c[first].kill()
                 while not (us := acknowledged_after(history, killed_us)):
                     time.sleep(0.1)
+                utilization = meter.read()["utilization"]
                 writer.terminate()
             c[first].start()
             c.wait_brokers()
-            return (us - killed_us) / 1000
+            return {"ms": (us - killed_us) / 1000, "utilization": utilization}
 
         with self.three_nodes("failover") as clusters:
             for client, name in ("chaos_own", "kavka's client"), ("chaos_rdkafka", "librdkafka"):
                 for is_active, who in (False, "of a broker"), (True, "of the active controller"):
-                    self.figures.add(f"{name}, loss {who}", self.rounds(
-                        lambda c, topic, client=client, is_active=is_active: measure(
-                            c, topic, client, is_active), clusters), "ms")
+                    results = self.rounds(
+                        functools.partial(measure, client=client, is_active=is_active), clusters,
+                        warm_up=False)
+                    self.figures.add(f"{name}, loss {who}", columns(results, "ms"), "ms")
 
     def grow(self, broker, have, count):
         """Creates partitions until the broker has that many."""
@@ -567,6 +597,18 @@ class Bench:
         """Each project's producer performance tool sends keyed JSON records of 500 B to the same
         kavka broker, from exec to exit."""
         self.workloads.producer_library([1, 100, 1000, 4000])
+
+    def steady(self):
+        """Keyed JSON records of 500 B at a fixed rate, in 100 partitions with three replicas on
+        three nodes: one producer with acks=all, and one consumer."""
+        self.workloads.steady("bench_client")
+
+    def steady_librdkafka(self):
+        """As steady, with librdkafka's producer and consumer."""
+        if not (self.options.build / "bench_client_rdkafka").exists():
+            print("  not measured: the build has no librdkafka (Debian: librdkafka-dev)")
+            return
+        self.workloads.steady("bench_client_rdkafka")
 
     def replicated(self):
         """Keyed JSON records of 500 B in 100 partitions with three replicas on three nodes. Two

@@ -7,10 +7,10 @@ import json
 import os
 import random
 import subprocess
-import time
 from statistics import median
 
-from brokers import DELETE_DELAY_MS, JVM_OPTS, WAIT_S, Baseline, Nodes
+from brokers import DELETE_DELAY_MS, JVM_OPTS, WAIT_S, Baseline
+from conditions import Meter
 from figures import by_round, columns, storage
 from harness import CACHE, SUPPORT
 from jobs import collect, record_count, require, timed
@@ -18,11 +18,12 @@ from jobs import collect, record_count, require, timed
 PARTITIONS = 16
 VALUE_COUNT = 20000
 KEY_COUNT = 100000
-WARM_UP_ROUNDS = 8
 # Of a paced run, the first fifth does not count.
 WARM_UP_PART = 5
 BACKGROUND_RATE = 20000
-REPLICATED_PARTITIONS, REPLICATED_CLIENTS, REPLICATED_WARM_UP_ROUNDS = 100, 2, 2
+REPLICATED_PARTITIONS, REPLICATED_CLIENTS = 100, 2
+STEADY_RATES = 1000, 10000
+NEWEST_LIBRDKAFKA = {**os.environ, "LD_LIBRARY_PATH": str(CACHE / "librdkafka")}
 SHARE_SETTINGS = ["share.coordinator.state.topic.replication.factor=1",
                   "share.coordinator.state.topic.min.isr=1"]
 # Apache Kafka's defaults, where the test cluster has smaller values.
@@ -54,7 +55,7 @@ def evict(paths):
 
 def finish(process):
     output = process.communicate()[0]
-    require(process.returncode == 0, f"bench_client {process.args[1]} failed")
+    require(process.returncode == 0, f"{process.args[0].name} {process.args[1]} failed")
     return json.loads(output)
 
 
@@ -67,6 +68,8 @@ def check_same(topic, consumed, *produced):
 
 class Topic:
     """A new topic and its clients, which have the same configs for every broker."""
+
+    program = "bench_client"
 
     def __init__(self, workloads, broker, name, partitions, *options, is_tls=False):
         self.build, self.values_path = workloads.options.build, workloads.values_path
@@ -86,8 +89,13 @@ class Topic:
             [self.build / "kavka", *map(str, args), "--bootstrap-server", self.address,
              "--command-config", self.config_path], text=True)
 
+    def end_offsets(self):
+        """In the order of the partitions."""
+        rows = (line.split(":") for line in self.kavka("offsets", self.name).splitlines())
+        return [int(row[2]) for row in sorted(rows, key=lambda row: int(row[1]))]
+
     def check_stored(self, count):
-        ends = [int(line.split(":")[2]) for line in self.kavka("offsets", self.name).splitlines()]
+        ends = self.end_offsets()
         require(len(ends) == self.partitions and sum(ends) == count,
                 f"{self.name}: {self.broker.name} has {sum(ends)} of {count} records "
                 f"in {len(ends)} of {self.partitions} partitions")
@@ -95,9 +103,9 @@ class Topic:
     @contextlib.contextmanager
     def client(self, role, count, *args):
         with subprocess.Popen(
-                [self.build / "bench_client", role, self.name, str(count), *map(str, args),
+                [self.build / self.program, role, self.name, str(count), *map(str, args),
                  f"bootstrap.servers={self.address}", *self.configs],
-                stdout=subprocess.PIPE, text=True) as process:
+                stdout=subprocess.PIPE, text=True, env=NEWEST_LIBRDKAFKA) as process:
             try:
                 yield process
             finally:
@@ -106,8 +114,8 @@ class Topic:
     def producer(self, count, *configs, rate=0, warm_up=0):
         return self.client("produce", count, self.values_path, rate, warm_up, *configs)
 
-    def consumer(self, count):
-        return self.client("consume", count, self.partitions)
+    def consumer(self, count, offsets=None):
+        return self.client("consume", count, ",".join(map(str, offsets or [0] * self.partitions)))
 
     def share_consumer(self, count):
         self.kavka("configs", "alter", "--group", self.name, "--add-config",
@@ -115,11 +123,14 @@ class Topic:
         return self.client("share", count, f"group.id={self.name}")
 
     def run(self, client):
-        """Its result, with the broker's CPU time."""
+        """Its result, with the broker's CPU time and the machine's utilization."""
         before = self.broker.cpu_seconds()
         with client as process:
+            if process.args[1] == "share":
+                process.stdout.readline()  # the machine is idle until the assignment
+            meter = Meter()
             result = finish(process)
-        return {**result, "cpu": self.broker.cpu_seconds() - before}
+        return {**meter.read(), **result, "cpu": self.broker.cpu_seconds() - before}
 
     def fill(self, count, *configs):
         produced = self.run(self.producer(count, *configs))
@@ -130,6 +141,24 @@ class Topic:
         consumed = self.run(consumer(produced["records"]))
         check_same(self.name, consumed, produced)
         return consumed
+
+    def stream(self, count, clients, rate=0):
+        """Runs `clients` producers, which share the count and the rate, and as many consumers,
+        which each read every new record."""
+        each, offsets = count // clients, self.end_offsets()
+        count = each * clients
+        with contextlib.ExitStack() as stack:
+            meter = Meter(self.broker)
+            consumers = [stack.enter_context(self.consumer(count, offsets)) for _ in range(clients)]
+            producers = [stack.enter_context(self.producer(
+                each, "acks=all", "enable.idempotence=true", rate=rate / clients,
+                warm_up=each // WARM_UP_PART)) for _ in range(clients)]
+            produced, consumed = list(map(finish, producers)), list(map(finish, consumers))
+            total = meter.read()
+        self.check_stored(sum(offsets) + count)
+        for result in consumed:
+            check_same(self.name, result, *produced)
+        return {**total, "records": count, "ack": produced, "end to end": consumed}
 
 
 class Workloads:
@@ -153,17 +182,12 @@ class Workloads:
 
     @functools.cached_property
     def brokers(self):
-        """The baseline is the last. They are warmed up as those of Bench are."""
+        """The baseline is the last."""
         brokers = self.bench.fresh("workloads")
         for broker in brokers[:-1]:
             broker.settings = [*SHARE_SETTINGS]
             broker.listen_tls(self.pem)
-        for broker in self.bench.start_all(brokers):
-            for number in range(WARM_UP_ROUNDS):
-                topic = Topic(self, broker, f"warm-up-{number}", PARTITIONS)
-                topic.read(topic.consumer, topic.fill(self.count))
-                broker.forget(self.options.build / "kavka", topic.name)
-        return brokers
+        return self.bench.start_all(brokers)
 
     @functools.cached_property
     def tls_brokers(self):
@@ -171,11 +195,11 @@ class Workloads:
         baseline.listen_tls(self.pem)
         return self.brokers[:-1] + self.bench.start_all([baseline])
 
-    def add_rate(self, title, results, key, who="broker"):
+    def add_rate(self, title, results, who="broker"):
         """Gives the CPU time per record."""
-        cpu = columns(results, lambda r: r[key]["cpu"] * 1e9 / r[key]["records"])
-        self.figures.add(title, columns(
-            results, lambda r: r[key]["records"] / 1000 / r[key]["seconds"]), "1,000/s")
+        cpu = columns(results, lambda r: r["cpu"] * 1e9 / r["records"])
+        self.figures.add(title, columns(results, lambda r: r["records"] / 1000 / r["seconds"]),
+                         "1,000/s")
         self.figures.add(f"  CPU time of the {who}", cpu, "ns each")
         return cpu
 
@@ -190,7 +214,7 @@ class Workloads:
 
         results = self.bench.rounds(measure, self.tls_brokers if is_tls else self.brokers)
         for way in "produced", "consumed":
-            self.add_rate(f"records {way}", results, way)
+            self.add_rate(f"records {way}", columns(results, way))
 
     def share(self):
         def measure(broker, name):
@@ -202,8 +226,8 @@ class Workloads:
             return {"plain": plain, "shared": topic.read(topic.share_consumer, produced)}
 
         results = self.bench.rounds(measure, self.brokers)
-        plain = self.add_rate("records consumed by a plain consumer", results, "plain")
-        shared = self.add_rate("records consumed in a share group", results, "shared")
+        plain = self.add_rate("records consumed by a plain consumer", columns(results, "plain"))
+        shared = self.add_rate("records consumed in a share group", columns(results, "shared"))
         self.figures.add("  relative to the plain consumer", {
             name: by_round(shared[name], plain[name]) for name in shared if name != "baseline"},
             "times")
@@ -246,49 +270,42 @@ class Workloads:
                     name: by_round(user[name], first[name]) for name in user}, "times")
             first = first or user
 
-    def replicated_round(self, nodes, name, rate=0):
+    def replicated_topic(self, nodes, name):
         topic = Topic(self, nodes, name, REPLICATED_PARTITIONS, "--replication-factor", 3,
                       "--config", "min.insync.replicas=3")
         # Once these are acknowledged, every follower is fetching.
-        primed = topic.fill(10 * REPLICATED_PARTITIONS, "acks=all")
-        each = self.count // REPLICATED_CLIENTS
-        count = each * REPLICATED_CLIENTS
-        with contextlib.ExitStack() as stack:
-            begin, before = time.monotonic(), nodes.cpu_seconds()
-            consumers = [stack.enter_context(topic.consumer(primed["records"] + count))
-                         for _ in range(REPLICATED_CLIENTS)]
-            producers = [stack.enter_context(topic.producer(
-                each, "acks=all", rate=rate / REPLICATED_CLIENTS, warm_up=each // WARM_UP_PART))
-                for _ in range(REPLICATED_CLIENTS)]
-            produced, consumed = list(map(finish, producers)), list(map(finish, consumers))
-            total = {"records": count, "seconds": time.monotonic() - begin,
-                     "cpu": nodes.cpu_seconds() - before}
-        topic.check_stored(primed["records"] + count)
-        for result in consumed:
-            check_same(name, result, primed, *produced)
-        return {"total": total, "ack": produced, "end to end": consumed}
+        topic.fill(10 * REPLICATED_PARTITIONS, "acks=all")
+        return topic
+
+    def steady(self, program):
+        """All rounds use one topic, as an application does."""
+        contenders, name = self.bench.shared_nodes(), self.bench.new_name()
+        topics = {nodes: self.replicated_topic(nodes, name) for nodes in contenders}
+        for topic in topics.values():
+            topic.program = program
+        for rate in STEADY_RATES:
+            self.add_paced(f"{rate} records/s", self.bench.rounds(
+                lambda nodes, _name, rate=rate: topics[nodes].stream(
+                    rate * self.options.seconds, 1, rate), contenders))
+        for nodes in contenders:
+            nodes.forget(self.options.build / "kavka", name)
 
     def replicated(self):
-        with self.bench.three_nodes("replicated", **NODE_SETTINGS) as clusters:
-            contenders = [Nodes(cluster) for cluster in clusters]
-            for nodes in contenders:
-                for number in range(REPLICATED_WARM_UP_ROUNDS):
-                    self.replicated_round(nodes, f"warm-up-{number}")
-                nodes.forget(self.options.build / "kavka", "warm-up")
-            results = self.bench.rounds(self.replicated_round, contenders)
-            self.add_rate("records produced and consumed, at most", results, "total", "three nodes")
-            maxima = columns(results, lambda r: r["total"]["records"] / r["total"]["seconds"])
-            halves = {name: median(rates) / 2 for name, rates in maxima.items()}
-            loads = {"half of its own maximum": halves}
-            if len(halves) > 1:
-                loads["half of the lower maximum"] = dict.fromkeys(halves, min(halves.values()))
-            for title, rates in loads.items():
-                results = self.bench.rounds(
-                    lambda nodes, name, rates=rates: self.replicated_round(
-                        nodes, name, rates[nodes.name]), contenders)
-                self.add_rate(f"at {title}", results, "total", "three nodes")
-                for side in "ack", "end to end":
-                    self.add_latencies(results, side)
+        def rounds(count, rate=0):
+            return self.bench.rounds(lambda nodes, name: self.replicated_topic(nodes, name).stream(
+                count, REPLICATED_CLIENTS, rate), self.bench.shared_nodes())
+
+        results = rounds(self.count)
+        self.add_rate("records produced and consumed, at most", results, "three nodes")
+        maxima = columns(results, lambda r: r["records"] / r["seconds"])
+        rate = round(min(map(median, maxima.values())) / 2)
+        self.add_paced("at half of the lower maximum",
+                       rounds(min(self.count, rate * self.options.seconds), rate))
+
+    def add_paced(self, title, results):
+        self.add_rate(title, results, "three nodes")
+        for side in "ack", "end to end":
+            self.add_latencies(results, side)
 
     def add_latencies(self, results, side):
         """Of the slowest client."""
@@ -312,12 +329,12 @@ class Workloads:
         live.check_stored(meanwhile["records"])
         require(read >= 0.9 * consumed["bytes"],
                 f"{broker.name} read only {read} of {consumed['bytes']} bytes from storage")
-        return {"consumed": consumed, "producer's ack": [meanwhile]}
+        return {**consumed, "producer's ack": [meanwhile]}
 
     def catch_up(self):
         if storage(self.directory).startswith("tmpfs"):
             print("  not measured: a tmpfs has no cold cache (set TMPDIR to a disk)")
             return
         results = self.bench.rounds(self.catch_up_round, self.brokers)
-        self.add_rate("records consumed from a cold cache", results, "consumed")
+        self.add_rate("records consumed from a cold cache", results)
         self.add_latencies(results, "producer's ack")
