@@ -68,10 +68,21 @@ static int step_each(const struct lab *lab, const struct step *step, uint64_t *n
 static int step_ready(struct run *run, const struct lab *lab, uint64_t nodes, struct err *err)
 {
 	struct lab_status status;
+	uint64_t brokers = 0;
 	int rc = ask_status(lab, &status, err);
 
 	if (rc < 0)
 		return rc;
+	for (unsigned i = 0; i < lab->node_count; i++) {
+		int end = lab->nodes[i].end;
+
+		if (!(nodes & END_BIT(end)))
+			continue;
+		/* One that has already exited counts too, so that the probe reports it. */
+		status.nodes[end].state = NODE_RUNNING;
+		if (lab->nodes[i].is_broker)
+			brokers |= END_BIT(end);
+	}
 	if (!lab_has_quorum(lab, status.nodes)) {
 		output_note(run, "started, but too few controllers are running for a quorum");
 		return 0;
@@ -83,13 +94,7 @@ static int step_ready(struct run *run, const struct lab *lab, uint64_t nodes, st
 			cuts_text(&status.cuts, lab->arena));
 		return 0;
 	}
-	for (unsigned i = 0; i < lab->node_count && rc == 0; i++) {
-		uint64_t own = END_BIT(lab->nodes[i].end);
-
-		if (nodes & own)
-			rc = probe_until_ready(lab, own, lab->nodes[i].is_broker ? own : 0, err);
-	}
-	return rc;
+	return probe_until_ready(lab, nodes, brokers, err);
 }
 
 static int step_open(struct run *run, void *args, struct lab *lab, struct lab_status *status,

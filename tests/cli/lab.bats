@@ -424,6 +424,21 @@ signal.pause()' "$port" "$BATS_TEST_TMPDIR/taken" 3>&- &
 	lab reset --name "$T" --quiet
 }
 
+@test "lab start: reports a node that cannot start, also if the quorum needs it" {
+	local meta
+
+	lab up --name "$T" --port 0 --no-profile --quiet
+	meta=$(grep -rlx node.id=3 --include meta.properties "$XDG_STATE_HOME/kavka/labs/$T")
+	lab kill 2 3 --name "$T"
+	echo version=9 >"$meta"
+	run ! --separate-stderr lab start 3 --name "$T"
+	err_has "node 3 exited during startup"
+	lab kill 1 --name "$T"
+	run ! --separate-stderr lab start 1 3 --name "$T"
+	err_has "node 3 exited during startup"
+	lab reset --name "$T" --quiet
+}
+
 @test "lab: several, in directories with long names; a node that dies, an agent that dies" {
 	local dir long pid
 
