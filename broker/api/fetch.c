@@ -6,6 +6,10 @@
  * returns. The first part that returns ends the wait of the others. When all are back,
  * fetch_answer() makes the response of what they have read.
  *
+ * Waking a thread costs more than a read. So a consumer's part that would only wait is not called,
+ * but put on standby: its owner starts the call when a partition changes, and otherwise never hears
+ * of this Fetch. One part is always called, and keeps the time for all.
+ *
  * A request whose session belongs to another shard is forwarded there. If the session is not known
  * (any more), the client is told so and opens a new one. A second request of a session waits until
  * the first is answered.
@@ -252,6 +256,7 @@ static void fetch_update_session(struct fetch *f, struct fetch_session *s)
 					     topic->partitions[j]);
 	}
 	s->reader = reader;
+	f->is_other_reader = is_other_reader;
 	/* A name may belong to another topic by now, and an unknown id may have a name. */
 	if (!is_new && (is_other_reader || !s->uses_topic_ids || s->has_unknown_topics))
 		fetch_review_session(f, s, is_other_reader);
@@ -376,6 +381,12 @@ static void fetch_stop_back(struct shard_call *call)
 	fetch_one_back(CONTAINER_OF(call, struct fetch_part, stop)->session->fetch);
 }
 
+static bool part_switch(struct fetch_part *part, enum fetch_part_state from,
+			enum fetch_part_state to)
+{
+	return atomic_compare_exchange_strong(&part->state, &from, to);
+}
+
 static void fetch_stop_others(struct fetch *f)
 {
 	struct shard *here = f->request->shard;
@@ -383,6 +394,11 @@ static void fetch_stop_others(struct fetch *f)
 	for (unsigned i = 0; i < here->broker->shard_count; i++) {
 		struct fetch_part *part = f->session->parts[i];
 
+		if (part && part_switch(part, FETCH_PART_STANDBY, FETCH_PART_IDLE)) {
+			assert(f->calls_out > 1); /* the part that keeps the time still counts */
+			f->calls_out--;
+			continue;
+		}
 		if (!part || part->is_stopped || !atomic_load(&part->is_waiting))
 			continue;
 		part->is_stopped = true;
@@ -415,12 +431,29 @@ static void fetch_part_back(struct shard_call *call)
 	fetch_one_back(f);
 }
 
+/* False: the part may have something to report, and has to be called. */
+static bool part_try_standby(const struct fetch *f, struct fetch_part *part)
+{
+	struct fetch_partition *p;
+
+	if (f->bytes_min == 0 || f->is_other_reader || !list_empty(&part->forgotten))
+		return false;
+	LIST_FOREACH (&part->asked, p, struct fetch_partition, update)
+		if (p->idle_offset < 0 || p->asked.fetch_offset != p->idle_offset ||
+		    p->refusal != KERR_NONE)
+			return false;
+	return part_switch(part, FETCH_PART_IDLE, FETCH_PART_STANDBY);
+}
+
 static void fetch_call_parts(struct fetch *f)
 {
 	struct shard *here = f->request->shard;
+	unsigned shard_count = here->broker->shard_count;
+	bool has_timer = false;
 
-	for (unsigned i = 0; i < here->broker->shard_count; i++) {
-		struct fetch_part *part = f->session->parts[i];
+	/* This shard comes first, as it is awake. */
+	for (unsigned i = 0; i < shard_count; i++) {
+		struct fetch_part *part = f->session->parts[(here->index + i) % shard_count];
 
 		if (!part || (part->partition_count == 0 && list_empty(&part->forgotten)))
 			continue;
@@ -429,6 +462,9 @@ static void fetch_call_parts(struct fetch *f)
 						 .back = fetch_part_back,
 						 .keeper = &f->request->arena};
 		f->calls_out++;
+		if (has_timer && part_try_standby(f, part))
+			continue;
+		has_timer |= part->partition_count > 0;
 		request_call(f->request, part->on, &part->call);
 	}
 	if (f->calls_out == 0)

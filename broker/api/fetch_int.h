@@ -25,7 +25,8 @@ struct fetch {
 	_Atomic size_t copied_bytes; /* any thread: of all parts */
 
 	/* the connection's shard */
-	unsigned calls_out;
+	unsigned calls_out;      /* including those on standby */
+	bool is_other_reader;    /* the session's `reader` has changed */
 	struct shard_call close; /* of a session on another shard */
 	struct list_node queued; /* of the session: another Fetch has it */
 	unsigned read_count;     /* of all parts */

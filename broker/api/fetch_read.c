@@ -10,7 +10,8 @@
  * because another part has returned.
  *
  * The waiters stay when the part returns, and keep marking the partitions that the next Fetch has
- * to read. Only a sessionless Fetch removes them.
+ * to read. Only a sessionless Fetch removes them. They also start the call of a part that is on
+ * standby (see fetch.c).
  *
  * If the records are not in the page cache, other threads read them first, so that this shard does
  * not block on the disk. Then they are read again from here. Remote records that have not arrived
@@ -51,18 +52,28 @@ static void partition_woken(struct fetch_waiter *waiter, bool gone);
 
 /* ---- Changed partitions -------------------------------------------------------------------- */
 
+/* Returns the partition, with a waiter on it, or NULL with *error. */
+static struct partition *partition_watch(struct fetch_partition *fp, enum kafka_error *error)
+{
+	if (!list_linked(&fp->waiter.link)) {
+		fp->waiter.wake = partition_woken;
+		fp->watched = partition_find(fp->part->on, fp->topic_id, fp->index, error);
+		if (fp->watched)
+			partition_wait_records(fp->watched, &fp->waiter);
+	}
+	fp->waiter.ignores_log_end = fp->part->replica_id < 0;
+	return fp->watched;
+}
+
 /* Resumes reporting each of the follower's fetches to the partition. */
 static void partition_unsettle(struct fetch_partition *fp)
 {
 	struct fetch_part *part = fp->part;
-	struct partition *p;
 
 	if (!fp->is_settled)
 		return;
 	fp->is_settled = false;
-	p = replica_set_find(part->on->replicas, fp->topic_id, fp->index);
-	if (p)
-		partition_follower_unsettle(p, part->replica_id, &part->fetched_ms);
+	partition_follower_unsettle(fp->watched, part->replica_id, &part->fetched_ms);
 }
 
 static void partition_changed(struct fetch_partition *fp)
@@ -87,6 +98,7 @@ void fetch_there(struct shard_call *call, struct shard *on)
 	struct fetch_partition *fp;
 
 	assert(on == part->on && !part->reads && !atomic_load(&part->is_waiting));
+	atomic_store(&part->state, FETCH_PART_ACTIVE);
 	LIST_FOREACH (&part->forgotten, fp, struct fetch_partition, update)
 		partition_let_go(fp);
 	LIST_FOREACH (&part->asked, fp, struct fetch_partition, update) {
@@ -286,6 +298,20 @@ static bool is_settled(const struct fetch_part *part, const struct fetch_read *r
 	       partition_follower_settle(p, f->replica_id, &part->fetched_ms);
 }
 
+/* See fetch_partition.idle_offset. */
+static int64_t read_idle_offset(const struct fetch_part *part, const struct fetch_read *read,
+				const struct partition *p)
+{
+	const struct fetch *f = part->session->fetch;
+	int64_t bound;
+
+	if (!p || f->replica_id >= 0 || is_urgent(read) || fetch_read_is_behind(read) ||
+	    replica_set_sends_on(part->on->replicas, f->rack))
+		return -1;
+	bound = partition_read_bound(p, f->isolation);
+	return bound >= read->result.log_start_offset ? bound : -1;
+}
+
 /* The partition has records, but the first batch does not fit: the response is full. */
 static bool is_left_out(const struct fetch_part *part, const struct fetch_read *read,
 			struct partition *p)
@@ -308,18 +334,12 @@ static void read_partition(struct fetch_part *part, struct fetch_read *read, siz
 {
 	struct fetch_partition *fp = read->partition;
 	enum kafka_error error = fp->refusal;
-	struct partition *p = NULL;
+	struct partition *p = error == KERR_NONE ? partition_watch(fp, &error) : NULL;
 
-	if (error == KERR_NONE)
-		p = partition_find(part->on, fp->topic_id, fp->asked.partition, &error);
 	fetch_read_drop_records(read);
 	read->result = (struct read_result){.error = error, .diverging_epoch = -1};
 	read->preferred_replica = -1;
 	read->leader = (struct leader_hint){-1, -1};
-	if (p && !list_linked(&fp->waiter.link)) {
-		fp->waiter = (struct fetch_waiter){.wake = partition_woken};
-		partition_wait_records(p, &fp->waiter);
-	}
 	if (p)
 		read_records(part, read, p, bytes_max, whole_first_batch);
 	else
@@ -328,6 +348,7 @@ static void read_partition(struct fetch_part *part, struct fetch_read *read, siz
 	    read->result.error == KERR_FENCED_LEADER_EPOCH)
 		read->leader = leader_hint_of(part->on, fp->topic_id, fp->asked.partition);
 	part->is_over |= is_left_out(part, read, p) || is_from_closed_segment(read, p);
+	fp->idle_offset = read_idle_offset(part, read, p);
 	if (is_settled(part, read, p)) {
 		fp->is_settled = part->replica_id >= 0;
 		list_remove(&fp->changed);
@@ -347,7 +368,10 @@ int fetch_read_compare(const void *a, const void *b)
 /* A read from before a wait for the disk, or before other partitions changed, is still valid. */
 static bool has_to_be_read(const struct fetch_read *read)
 {
-	return !read || !read->is_current || (fetch_read_bytes(read) == 0 && !is_urgent(read));
+	if (!read || !read->is_current)
+		return true;
+	return fetch_read_bytes(read) == 0 && !is_urgent(read) &&
+	       read->partition->asked.fetch_offset != read->result.log_end_offset;
 }
 
 /* Collects the partitions that have to be read, in fetch order, and returns their count. */
@@ -386,12 +410,29 @@ static void part_read_ahead_done(struct log_readahead *readahead)
 	part_read(CONTAINER_OF(readahead, struct fetch_part, readahead));
 }
 
+/* A consumer's part is idle if it has read all changes. Partitions that had something to report go
+ * back to `asked`, where the next Fetch checks that the consumer has reached their end. */
+static void part_try_idle(struct fetch_part *part)
+{
+	struct fetch_partition *fp;
+
+	if (part->replica_id >= 0 || part->session->id == FETCH_SESSION_NONE)
+		return;
+	LIST_FOREACH (&part->changed, fp, struct fetch_partition, changed) {
+		if (!fp->read || !fp->read->is_current)
+			return;
+		list_push_back(&part->asked, &fp->update);
+	}
+	atomic_store(&part->state, FETCH_PART_IDLE);
+}
+
 /* Returns the part to the connection's shard. */
 static void part_return(struct fetch_part *part)
 {
 	atomic_store(&part->is_waiting, false);
 	part->on->metrics->waiting[API_FETCH] -= part->has_waited;
 	shard_timer_stop(part->on, &part->timer);
+	part_try_idle(part);
 	for (struct fetch_read *read = part->reads; read; read = read->next) {
 		read->partition->read = NULL;
 		if (part->session->id == FETCH_SESSION_NONE)
@@ -408,12 +449,19 @@ static void part_wake(struct fetch_part *part)
 	shard_post(part->on, &part->again);
 }
 
-static void part_wait(struct fetch_part *part, bool is_behind)
+static void part_wait(struct fetch_part *part)
 {
 	const struct fetch *f = part->session->fetch;
 	struct fetch_partition *fp;
 	int64_t wait_ms = f->body->max_wait_ms;
+	bool is_behind = false;
 
+	LIST_FOREACH (&part->changed, fp, struct fetch_partition, changed) {
+		if (!fp->read || !fp->read->is_current)
+			part_wake(part); /* it has changed while others were read */
+		else
+			is_behind |= fetch_read_is_behind(fp->read);
+	}
 	if (is_behind && !part->is_behind)
 		shard_timer_start(part->on, &part->timer, MIN(wait_ms, FETCH_BEHIND_MS));
 	else if (!part->has_waited)
@@ -421,10 +469,6 @@ static void part_wait(struct fetch_part *part, bool is_behind)
 	part->is_behind |= is_behind;
 	part->on->metrics->waiting[API_FETCH] += !part->has_waited;
 	part->has_waited = true;
-	/* These have changed while others were read. */
-	LIST_FOREACH (&part->changed, fp, struct fetch_partition, changed)
-		if (!fp->read || !fp->read->is_current)
-			part_wake(part);
 }
 
 /* Then the remaining partitions are read after the readahead. */
@@ -438,7 +482,6 @@ static void part_read(struct fetch_part *part)
 {
 	struct fetch *f = part->session->fetch;
 	unsigned count = part_changed(part);
-	bool is_behind = false;
 	size_t counted;
 	int64_t more;
 
@@ -451,7 +494,6 @@ static void part_read(struct fetch_part *part)
 		read_partition(part, read, MIN(bytes_max, left), part->bytes == 0);
 		part->bytes += fetch_read_bytes(read);
 		part->is_over |= is_urgent(read);
-		is_behind |= fetch_read_is_behind(read);
 	}
 	if (part->readahead.count > 0) {
 		log_readahead_start(&part->readahead, part->on->env, part_read_ahead_done);
@@ -467,7 +509,7 @@ static void part_read(struct fetch_part *part)
 	if (atomic_fetch_add(&f->bytes_found, more) + more >= f->bytes_min || part->is_over)
 		part_return(part);
 	else
-		part_wait(part, is_behind);
+		part_wait(part);
 }
 
 /* ---- While the part waits ------------------------------------------------------------------ */
@@ -475,9 +517,13 @@ static void part_read(struct fetch_part *part)
 static void partition_woken(struct fetch_waiter *waiter, bool gone UNUSED)
 {
 	struct fetch_partition *fp = CONTAINER_OF(waiter, struct fetch_partition, waiter);
+	struct fetch_part *part = fp->part;
 
 	partition_changed(fp);
-	part_wake(fp->part);
+	if (atomic_exchange(&part->state, FETCH_PART_ACTIVE) == FETCH_PART_STANDBY)
+		request_call(part->session->fetch->request, part->on, &part->call);
+	else
+		part_wake(part);
 }
 
 static void part_read_again(struct task *task, struct shard *on UNUSED)

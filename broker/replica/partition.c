@@ -10,6 +10,8 @@
 
 #include <stdio.h>
 
+static void partition_wake_for_log_end(struct partition *p);
+
 struct partition *partition_new(struct replica_set *set, struct uuid topic_id, struct str topic,
 				int32_t index)
 {
@@ -487,7 +489,7 @@ void partition_append_txn(struct partition *p, struct slice records, enum append
 		out->record_count = info.record_count;
 		out->bytes = info.written_bytes;
 		if (!info.is_duplicate)
-			partition_wake(p);
+			partition_wake_for_log_end(p);
 		partition_advance(p);
 	}
 	replica_set_leave(p->set);
@@ -539,6 +541,12 @@ int64_t partition_low_watermark(const struct partition *p)
 /* ---- Waiters --------------------------------------------------------------------------------- */
 
 void partition_wake(struct partition *p)
+{
+	p->wakes_all = true;
+	partition_wake_for_log_end(p);
+}
+
+static void partition_wake_for_log_end(struct partition *p)
 {
 	_Atomic bool *has_moved = p->set->options.has_moved;
 
@@ -618,8 +626,20 @@ static void list_take_all(struct list_node *from, struct list_node *to)
 void partition_run_waiters(struct partition *p)
 {
 	struct list_node todo, *node;
+	bool wakes_all = p->wakes_all;
 
+	p->wakes_all = false;
 	/* A waiter that is called may cancel any other, also one of `todo`: lists allow it. */
+	list_take_all(&p->fetch_waiters, &todo);
+	while ((node = list_pop_front(&todo)) != NULL) {
+		struct fetch_waiter *w = LIST_ENTRY(node, struct fetch_waiter, link);
+
+		list_push_back(&p->fetch_waiters, node);
+		if (wakes_all || !w->ignores_log_end)
+			w->wake(w, false);
+	}
+	/* Producers come last: a Fetch that follows their response must find the partition marked
+	 * as changed, also from another thread. */
 	list_take_all(&p->commit_waiters, &todo);
 	while ((node = list_pop_front(&todo)) != NULL) {
 		struct commit_waiter *w = LIST_ENTRY(node, struct commit_waiter, link);
@@ -629,13 +649,6 @@ void partition_run_waiters(struct partition *p)
 			list_push_back(&p->commit_waiters, node);
 		else
 			w->done(w, (enum kafka_error)state);
-	}
-	list_take_all(&p->fetch_waiters, &todo);
-	while ((node = list_pop_front(&todo)) != NULL) {
-		struct fetch_waiter *w = LIST_ENTRY(node, struct fetch_waiter, link);
-
-		list_push_back(&p->fetch_waiters, node);
-		w->wake(w, false);
 	}
 }
 

@@ -295,6 +295,7 @@ struct partition {
 	struct follow *follow; /* NULL: follows nobody */
 	struct map_node by_id;
 	struct list_node link, woken;
+	bool wakes_all; /* while `woken`: more has changed than the log end offset */
 	struct log *dead_log; /* has failed, freed at a later tick */
 	int64_t tick_at_ms;
 	struct replica_report *last_report; /* of a closed partition; else NULL */
@@ -451,6 +452,7 @@ MUST_USE int partition_read_bytes(struct partition *p, struct read_result *resul
 struct fetch_waiter {
 	struct list_node link;
 	void (*wake)(struct fetch_waiter *w, bool gone);
+	bool ignores_log_end; /* a consumer sees an append only when the high watermark moves */
 };
 void partition_wait_records(struct partition *p, struct fetch_waiter *w);
 void fetch_waiter_remove(struct fetch_waiter *w); /* fine if it is not registered */

@@ -69,9 +69,12 @@ static bool follower_is_better(const struct follower *f, const struct follower *
 bool replica_set_sends_on(const struct replica_set *set, struct str rack)
 {
 	static const char rack_aware[] = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
-	const char *selector = config_str(set->config, CONFIG_REPLICA_SELECTOR_CLASS);
+	const char *selector;
 
-	return rack.len > 0 && selector && strcmp(selector, rack_aware) == 0 &&
+	if (rack.len == 0)
+		return false;
+	selector = config_str(set->config, CONFIG_REPLICA_SELECTOR_CLASS);
+	return selector && strcmp(selector, rack_aware) == 0 &&
 	       !broker_is_in_rack(set, set->options.node_id, rack);
 }
 

@@ -236,7 +236,7 @@ struct fetch_partition *fetch_session_ask(struct fetch_session *s, struct uuid t
 		if (topic.len > 0)
 			p->topic = (struct str){memcpy(p->key + key_len, topic.data, topic.len),
 						topic.len};
-		p->sent_high_watermark = p->sent_log_start_offset = -1;
+		p->sent_high_watermark = p->sent_log_start_offset = p->idle_offset = -1;
 		map_put(&s->partitions, &p->node, p->key, key_len);
 		list_push_back(&s->all, &p->link);
 		p->turn = ++s->last_turn;
@@ -244,6 +244,10 @@ struct fetch_partition *fetch_session_ask(struct fetch_session *s, struct uuid t
 			session_part(s, shard_owner(s->shard->broker, topic_id, asked->partition));
 		p->part->partition_count++;
 	}
+	/* Only the owner can check these. */
+	if (asked->current_leader_epoch != p->asked.current_leader_epoch ||
+	    asked->last_fetched_epoch >= 0 || asked->high_watermark < asked->fetch_offset)
+		p->idle_offset = -1;
 	p->asked = *asked;
 	if (!list_linked(&p->update))
 		list_push_back(&p->part->asked, &p->update);

@@ -7,7 +7,7 @@
  * sessionless Fetch gets a temporary session with id 0.
  *
  * The partitions of a session belong to other shards, their owners. For each owner the session has
- * a `struct fetch_part`, which is called for each Fetch (api/fetch_read.c), and keeps a waiter on
+ * a `struct fetch_part`, which reads them for a Fetch (api/fetch_read.c), and keeps a waiter on
  * each of its partitions between requests too. So it knows which partitions have changed, and the
  * cost of a request depends on the changes, not on the size of the session.
  *
@@ -53,14 +53,26 @@ struct fetch_partition {
 	struct fetch_request_partition asked; /* from the latest request that named it */
 	enum kafka_error refusal;             /* NONE: the client may read it */
 	uint64_t turn;                        /* the order of fetching */
+	/* Set by the owner's last read: a consumer at this offset gets nothing until the partition
+	 * changes. -1: there is no such offset. */
+	int64_t idle_offset;
 
 	/* the owner */
 	struct list_node changed;   /* of the part: the next Fetch reads it */
 	struct fetch_waiter waiter; /* on the partition, whenever that exists */
+	struct partition *watched;  /* that partition, while `waiter` is linked */
 	bool is_settled;            /* see partition_follower_settle() */
 	struct fetch_read *read;    /* of the current Fetch; NULL: not read by it */
 
 	char key[]; /* fixed: topic id or name, then the index; followed by the text of `topic` */
+};
+
+/* Whether a Fetch has to wake a part's owner. The owner enters and leaves ACTIVE; the session's
+ * shard switches between the other two, by compare-and-swap. */
+enum fetch_part_state {
+	FETCH_PART_ACTIVE,  /* it is running, or has something to read */
+	FETCH_PART_IDLE,    /* no partition has changed since it returned */
+	FETCH_PART_STANDBY, /* likewise, and a Fetch waits: on a change the owner starts `call` */
 };
 
 /* The partitions of a session that one shard owns. */
@@ -69,10 +81,11 @@ struct fetch_part {
 	struct shard *on;              /* fixed: the owner */
 	struct shard_call call, stop;
 	_Atomic bool is_waiting; /* written by the owner */
+	_Atomic enum fetch_part_state state;
 
 	/* the session's shard; the owner reads them while the part is called */
 	unsigned partition_count;
-	struct list_node asked, forgotten; /* changes that the owner has not seen yet */
+	struct list_node asked, forgotten; /* what the owner has to read, and to release */
 	bool is_stopped;                   /* this Fetch has issued the `stop` call */
 
 	/* the owner, while the part is called */

@@ -141,7 +141,7 @@ struct shard_call {
 
 /* `there` runs as a task, also if both shards are one, and `back` never before it has ended: no
  * caller is called back from inside its own call. Calls from one shard to another keep their order.
- */
+ * `to` may start a call on behalf of `from`, which has handed it over; that one has no order. */
 void shard_call(struct shard *from, struct shard *to, struct shard_call *call);
 /* For `there`, if something has to be waited for: the call stays until each hold is released, on
  * the same shard. */
