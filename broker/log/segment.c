@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-/* A segment that has grown to this is one that goes on growing: it gets room ahead, an eighth of
- * its size, at most this. */
+/* A segment that has grown to this is one that goes on growing: it gets room ahead, up to a
+ * quarter of its size, at most this. */
 #define ALLOCATE_FROM_BYTES (1024 * 1024)
 #define ALLOCATE_BYTES_MAX (8 * 1024 * 1024)
 
@@ -451,12 +451,18 @@ bool segment_index_is_full(const struct segment *s)
 	return s->offsets.count >= bytes / 8 || s->times.count + 1 >= bytes / 12;
 }
 
+/* Each allocation may become an extent of its own, so it ends at a multiple of a power of two: ext4
+ * reads a large folio that spans two extents block by block, at several times the CPU cost. */
 void segment_allocate(struct segment *s, size_t len)
 {
 	int64_t end = s->size_bytes + (int64_t)len;
+	int64_t step_bytes = (int64_t)ALLOCATE_BYTES_MAX;
 
-	if (end > s->allocated_bytes && s->size_bytes >= ALLOCATE_FROM_BYTES)
-		segment_preallocate(s, end + MIN(s->size_bytes / 8, (int64_t)ALLOCATE_BYTES_MAX));
+	if (end <= s->allocated_bytes || s->size_bytes < ALLOCATE_FROM_BYTES)
+		return;
+	while (step_bytes > s->size_bytes / 4)
+		step_bytes /= 2;
+	segment_preallocate(s, end - end % step_bytes + step_bytes);
 }
 
 int segment_trim(struct segment *s)

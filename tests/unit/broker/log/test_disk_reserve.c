@@ -122,6 +122,30 @@ static void test_preallocation_leaves_the_reserve(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+static int aligned_allocate(struct env *env UNUSED, int fd UNUSED, int64_t pos, int64_t len)
+{
+	int64_t alignment = pos < 2 * MIB ? MIB / 4 : MIB / 2;
+
+	assert_int_equal((pos + len) % alignment, 0);
+	assert_in_range(len, 1, pos / 4 + 11000); /* and the batch */
+	function_called();
+	return 0;
+}
+
+static void test_a_growing_segment_is_allocated_in_aligned_steps(void **state UNUSED)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	f.ops.allocate = aligned_allocate;
+	f.config.segment_bytes = 8 * MIB;
+	fixture_open_log(&f);
+	expect_function_call_any(aligned_allocate);
+	while (log_size_bytes(f.log) < 4 * MIB)
+		append_ok(&f, (struct batch_spec){.value_len = 10000});
+	fixture_fini(&f);
+}
+
 static void fill_follower(const char *name)
 {
 	struct fixture f;
@@ -228,6 +252,7 @@ int main(void)
 		cmocka_unit_test(test_the_reserve_holds_across_logs),
 		cmocka_unit_test(test_writes_in_progress_and_other_programs_count),
 		cmocka_unit_test(test_preallocation_leaves_the_reserve),
+		cmocka_unit_test(test_a_growing_segment_is_allocated_in_aligned_steps),
 		cmocka_unit_test(test_copies_leave_room_for_coordinators),
 		cmocka_unit_test(test_compaction_borrows_half_of_the_reserve),
 		cmocka_unit_test(test_a_full_log_recovers_and_deletes_at_once),
