@@ -42,6 +42,9 @@ static void range_read(struct env *env, const struct file_range *range)
 {
 	uint8_t bytes[READ_BYTES];
 
+	if (env->ops->populate &&
+	    env->ops->populate(env, range->file->fd, range->pos, (int64_t)range->len))
+		return;
 	for (size_t done = 0; done < range->len;) {
 		ssize_t n = env->ops->pread(env, range->file->fd, bytes,
 					    MIN(range->len - done, sizeof(bytes)),

@@ -61,6 +61,9 @@ struct env_ops {
 	bool (*is_cached)(struct env *env, int fd, int64_t pos, int64_t len);
 	/* Has the disk begin to read the range. Any thread; a hint. NULL as above. */
 	void (*prefetch)(struct env *env, int fd, int64_t pos, int64_t len);
+	/* Reads the range into memory without copying it, and waits for that. Any thread. If it is
+	 * NULL or returns false, use pread. */
+	bool (*populate)(struct env *env, int fd, int64_t pos, int64_t len);
 	ssize_t (*pwrite)(struct env *env, int fd, const void *data, size_t len, int64_t pos);
 	int (*truncate)(struct env *env, int fd, int64_t size_bytes);
 	int (*allocate)(struct env *env, int fd, int64_t pos, int64_t len);

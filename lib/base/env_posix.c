@@ -83,6 +83,11 @@ static void posix_prefetch(struct env *env UNUSED, int fd, int64_t pos, int64_t 
 	os_file_prefetch(fd, pos, len);
 }
 
+static bool posix_populate(struct env *env UNUSED, int fd, int64_t pos, int64_t len)
+{
+	return os_file_populate(fd, pos, len);
+}
+
 static ssize_t posix_pwrite(struct env *env UNUSED, int fd, const void *data, size_t len,
 			    int64_t pos)
 {
@@ -238,6 +243,7 @@ const struct env_ops env_posix_ops = {
 	.pread_cached = posix_pread_cached,
 	.is_cached = posix_is_cached,
 	.prefetch = posix_prefetch,
+	.populate = posix_populate,
 	.pwrite = posix_pwrite,
 	.truncate = posix_truncate,
 	.allocate = posix_allocate,

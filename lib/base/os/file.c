@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #ifdef OS_LINUX
+#include <sys/sendfile.h>
 #include <sys/syscall.h>
 #endif
 
@@ -219,4 +220,27 @@ void os_file_prefetch(int fd, int64_t pos, int64_t len)
 #ifdef POSIX_FADV_WILLNEED
 	(void)!posix_fadvise(fd, pos, len, POSIX_FADV_WILLNEED);
 #endif
+}
+
+/* sendfile() waits for every page, and /dev/null discards them without touching their bytes. */
+bool os_file_populate(int fd UNUSED, int64_t pos UNUSED, int64_t len UNUSED)
+{
+	ssize_t count = -1;
+
+#ifdef OS_LINUX
+	int null_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	struct stat file;
+	off_t at = pos;
+
+	if (null_fd < 0)
+		return false;
+	/* In a broken chroot it is a regular file, which must not receive the data. */
+	if (fstat(null_fd, &file) == 0 && S_ISCHR(file.st_mode)) {
+		do
+			count = sendfile(null_fd, fd, &at, (size_t)(pos + len - at));
+		while (count > 0 && at < pos + len);
+	}
+	close(null_fd);
+#endif
+	return count >= 0;
 }

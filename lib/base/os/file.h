@@ -30,5 +30,8 @@ ssize_t os_file_read_cached(int fd, void *data, size_t len, int64_t pos);
 bool os_file_is_cached(int fd, int64_t pos, int64_t len);
 /* Starts reading the range into the page cache. A hint. */
 void os_file_prefetch(int fd, int64_t pos, int64_t len);
+/* Reads the range into the page cache without copying it, and waits for that. It may extend beyond
+ * the end of the file. False after an error, and in the fallback. */
+bool os_file_populate(int fd, int64_t pos, int64_t len);
 
 #endif

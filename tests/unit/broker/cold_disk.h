@@ -125,6 +125,7 @@ static inline void cold_disk_start(struct env_ops *ops)
 	ops->pread_cached = cold_pread_cached;
 	ops->is_cached = cold_is_hot;
 	ops->prefetch = cold_prefetch;
+	ops->populate = NULL;
 	ops->pwrite = cold_pwrite;
 	ops->work = cold_work;
 }

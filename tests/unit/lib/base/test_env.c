@@ -137,6 +137,22 @@ static void only_prefetch_reads_the_rest_of_a_partly_cached_range(void **state)
 	env.ops->close(&env, fd);
 }
 
+static void populate_waits_for_every_page(void **state UNUSED)
+{
+	static char bytes[FILE_BYTES];
+	struct env env;
+	int fd;
+
+	env_posix_init(&env);
+	fd = file_new(&env);
+	assert_int_equal(env.ops->fsync(&env, fd), 0);
+	assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
+	assert_int_equal(env.ops->populate(&env, fd, 1, FILE_BYTES + PAGE_BYTES), os_is_linux());
+	assert_int_equal(env_read_cached(&env, fd, bytes, sizeof(bytes), 0), sizeof(bytes));
+	assert_false(env.ops->populate(&env, -1, 0, FILE_BYTES));
+	env.ops->close(&env, fd);
+}
+
 /* As for a file on overlayfs, cachestat counts no pages although reads do not block. */
 static void a_file_without_pages_of_its_own_is_hot(void **state)
 {
@@ -157,6 +173,7 @@ int main(void)
 		cmocka_unit_test(what_was_written_is_hot),
 		cmocka_unit_test(what_is_on_the_disk_only_is_cold),
 		cmocka_unit_test(only_prefetch_reads_the_rest_of_a_partly_cached_range),
+		cmocka_unit_test(populate_waits_for_every_page),
 		cmocka_unit_test(a_file_without_pages_of_its_own_is_hot),
 	};
 
