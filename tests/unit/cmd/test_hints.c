@@ -98,7 +98,8 @@ static void test_no_more_is_destroyed_than_was_asked_for(void **state UNUSED)
 
 static void test_an_example_that_drops_options_changes_nothing(void **state UNUSED)
 {
-	expect("acls add t --deny-principal User:u --bogus", "acls add -h");
+	expect("acls add t --deny-principal User:u --bogus",
+	       "acls add t --allow-principal User:alice --operation Read --dry-run");
 	expect("users alter u --dry-run", "users alter -h");
 	expect("topics create -t t --bogus", "topics create t -p 3 --dry-run");
 	expect("producer t --bogus --dry-run", "producer t --dry-run");
