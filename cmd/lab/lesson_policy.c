@@ -39,7 +39,7 @@ static const struct rule {
 	{"users", "user password mechanism iterations", NULL},
 	{"acls",
 	 "force topic group transactional-id resource-pattern-type operation "
-	 "allow-principal deny-principal principal producer consumer",
+	 "allow-principal deny-principal principal producer consumer dry-run",
 	 NULL},
 	{"groups",
 	 "all-topics to-earliest to-latest to-offset shift-by to-datetime "

@@ -99,12 +99,24 @@ static void test_no_command_runs_for_a_record(void **state UNUSED)
 	arena_fini(&a);
 }
 
+static void test_an_acl_change_can_be_previewed(void **state UNUSED)
+{
+	struct arena a;
+
+	arena_init(&a);
+	commands = table;
+	check_line(&a, ALLOWED, "kavka acls add t --allow-principal User:u --dry-run");
+	check_line(&a, REFUSED, "kavka acls remove --cluster --dry-run");
+	arena_fini(&a);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_every_verb_in_every_spelling),
 		cmocka_unit_test(test_a_new_verb_is_denied),
 		cmocka_unit_test(test_no_command_runs_for_a_record),
+		cmocka_unit_test(test_an_acl_change_can_be_previewed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
