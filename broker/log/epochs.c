@@ -8,6 +8,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+/* Each file takes two syncs. Those of all partitions at once, as for a new topic or after a
+ * failover, would raise the producers' latency. */
+#define WRITEBACK_INTERVAL_US ((int64_t)500 * 1000)
+#define WRITEBACK_LOGS_MAX 4
+
 void epochs_fini(struct epochs *e)
 {
 	free(e->entries);
@@ -194,13 +199,33 @@ int log_assign_epoch(struct log *log, int32_t leader_epoch, struct err *err)
 	return rc;
 }
 
+static bool epochs_need_writeback(const struct log *log)
+{
+	return !log->is_offline && log->epochs.is_unwritten &&
+	       log->recovery_point < log->end_offset;
+}
+
 void log_write_epochs_later(struct log *log)
 {
-	if (!log->epochs.is_unwritten || log->recovery_point == log->end_offset ||
-	    !log_has_room(log))
+	/* Newest first, so that a small topic does not wait behind the backlog of a large one. */
+	if (!list_linked(&log->epochs_link) && epochs_need_writeback(log))
+		list_push_front(&log->pool->epochs_queue, &log->epochs_link);
+}
+
+void log_pool_write_epochs(struct log_pool *pool)
+{
+	if (list_empty(&pool->epochs_queue) || env_mono_us(pool->env) < pool->epochs_due_us)
 		return;
-	log->sync.wanted |= SYNC_EPOCHS;
-	log_sync_start(log);
+	pool->epochs_due_us = env_mono_us(pool->env) + WRITEBACK_INTERVAL_US;
+	for (int i = 0; i < WRITEBACK_LOGS_MAX && !list_empty(&pool->epochs_queue); i++) {
+		struct log *log = LIST_FIRST(&pool->epochs_queue, struct log, epochs_link);
+
+		list_remove(&log->epochs_link);
+		if (epochs_need_writeback(log) && log_has_room(log)) {
+			log->sync.wanted |= SYNC_EPOCHS;
+			log_sync_start(log);
+		}
+	}
 }
 
 void log_epoch_end(const struct log *log, int32_t leader_epoch, int32_t *epoch_found,

@@ -85,6 +85,7 @@ struct log_pool *log_pool_new(struct env *env, const struct log_pool_options *op
 	list_init(&pool->disks);
 	list_init(&pool->failed_syncs);
 	list_init(&pool->index_queue);
+	list_init(&pool->epochs_queue);
 	pool->lent = xmalloc(sizeof(*pool->lent));
 	atomic_init(&pool->lent->ref_count, 1);
 	return pool;

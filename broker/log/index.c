@@ -199,6 +199,7 @@ void log_queue_indexes(struct log *log)
 void log_pool_tick(struct log_pool *pool)
 {
 	log_pool_retry_syncs(pool);
+	log_pool_write_epochs(pool);
 	if (list_empty(&pool->index_queue) || env_mono_us(pool->env) < pool->index_due_us)
 		return;
 	pool->index_due_us = env_mono_us(pool->env) + WRITEBACK_INTERVAL_US;

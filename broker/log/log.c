@@ -670,6 +670,7 @@ void log_detach(struct log *log)
 	log_cancel_patch(log, NULL);
 	list_remove(&log->sync.link);
 	list_remove(&log->index_link);
+	list_remove(&log->epochs_link);
 	if (log->cleaner)
 		cleaner_forget(log->cleaner, log);
 }

@@ -87,8 +87,8 @@ struct log_pool *log_pool_new(struct env *env, const struct log_pool_options *op
 const struct log_pool_options *log_pool_get_options(const struct log_pool *pool);
 /* Whether one more file range may be kept beyond the current call. If not, copy its bytes. */
 bool log_pool_can_lend(const struct log_pool *pool);
-/* Writes the newest index entries of a bounded number of logs, without a sync. Call it about once a
- * second. Errors go to log_options.failed. */
+/* Writes the newest index entries and leader epochs of a bounded number of logs, without waiting
+ * for a sync. Call it about once a second. Errors go to log_options.failed. */
 void log_pool_tick(struct log_pool *pool);
 /* Closes the files that nobody is reading; they are reopened on demand. */
 void log_pool_close_files(struct log_pool *pool);

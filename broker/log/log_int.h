@@ -54,6 +54,8 @@ struct log_pool {
 	bool is_freed;			/* it lives on until its jobs are done */
 	struct list_node index_queue;	/* log.index_link: for log_pool_tick() */
 	int64_t index_due_us;		/* its next turn */
+	struct list_node epochs_queue;	/* log.epochs_link: likewise */
+	int64_t epochs_due_us;
 	struct histogram flush_times;
 	struct tail_cache tails;
 	uint8_t *scratch;		/* for one scan or lookup */
@@ -500,6 +502,7 @@ struct log {
 	int64_t synced_snapshot_offset;	/* retention has requested syncs up to this snapshot */
 	int retention_wait_ms;		/* until an unfinished retention continues; else 0 */
 	struct list_node index_link;	/* of the pool's index_queue */
+	struct list_node epochs_link;	/* of its epochs_queue */
 	int64_t flushed_ms, retained_ms, expired_ms;	/* when that ran last */
 	int64_t scrubbed_ms;		/* scrub_last_ms(); 0: not read yet */
 	int64_t roll_jitter_ms;
@@ -566,6 +569,8 @@ MUST_USE int log_finish(struct log *log, struct err *err);
 char *log_parent_path(const struct log *log);
 /* Has log_pool_tick() write what the index files of the active segment lack, if it has records. */
 void log_queue_indexes(struct log *log);
+/* Starts a few of the writes that log_write_epochs_later() has queued. */
+void log_pool_write_epochs(struct log_pool *pool);
 MUST_USE int log_rebuild_producers(struct log *log, struct err *err);
 /* Gives a producer snapshot for the base of a segment, from the records if its file is lost. */
 MUST_USE int log_snapshot_at(struct log *log, int64_t offset, struct slice *out);

@@ -109,6 +109,47 @@ static void test_the_segment_is_not_evicted(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+static int epoch_file_count(const struct fixture *f)
+{
+	int count = 0;
+
+	for (int i = 0; i < MANY_LOGS; i++) {
+		char name[64];
+
+		(void)snprintf(name, sizeof(name), "topic-%d/leader-epoch-checkpoint", i);
+		count += file_size(f->root, name) > 0;
+	}
+	return count;
+}
+
+static void test_leader_epochs_take_turns_newest_first(void **state UNUSED)
+{
+	struct log *logs[MANY_LOGS];
+	struct fixture f;
+
+	begin(&f);
+	fixture_crash(&f);
+	for (int i = 0; i < MANY_LOGS; i++) {
+		(void)snprintf(f.path, sizeof(f.path), "%s/topic-%d", f.root, i);
+		fixture_open_log(&f);
+		append_batches(&f, 1);
+		log_write_epochs_later(f.log);
+		log_write_epochs_later(f.log);
+		logs[i] = f.log;
+	}
+	tick(&f);
+	log_pool_tick(f.pool);
+	assert_int_equal(epoch_file_count(&f), 4);
+	assert_true(file_size(f.path, "leader-epoch-checkpoint") > 0);
+	log_abandon(logs[0]);
+	for (int i = 0; i < MANY_LOGS; i++)
+		tick(&f);
+	assert_int_equal(epoch_file_count(&f), MANY_LOGS - 1);
+	for (int i = 1; i < MANY_LOGS - 1; i++)
+		log_abandon(logs[i]);
+	fixture_fini(&f);
+}
+
 static void test_many_logs_take_turns(void **state UNUSED)
 {
 	struct log *logs[MANY_LOGS];
@@ -139,6 +180,7 @@ int main(void)
 		cmocka_unit_test(test_recovery_rebuilds_and_writes_them),
 		cmocka_unit_test(test_a_full_disk_only_delays_them),
 		cmocka_unit_test(test_the_segment_is_not_evicted),
+		cmocka_unit_test(test_leader_epochs_take_turns_newest_first),
 		cmocka_unit_test(test_many_logs_take_turns),
 	};
 
