@@ -5,6 +5,7 @@ import contextlib
 import functools
 import json
 import os
+import random
 import re
 import subprocess
 import sys
@@ -132,8 +133,9 @@ class Bench:
                 results[one.name].is_level = self.warm_up(measure, one)
             else:
                 self.round(measure, one)
-        for _ in range(self.options.rounds):
-            for one in contenders:
+        # In a fixed order, one contender would always meet the same predecessor's background work.
+        for seed in range(self.options.rounds):
+            for one in random.Random(seed).sample(contenders, len(contenders)):
                 results[one.name].append(self.round(measure, one))
         return results
 
