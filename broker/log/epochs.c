@@ -217,13 +217,14 @@ void log_pool_write_epochs(struct log_pool *pool)
 	if (list_empty(&pool->epochs_queue) || env_mono_us(pool->env) < pool->epochs_due_us)
 		return;
 	pool->epochs_due_us = env_mono_us(pool->env) + WRITEBACK_INTERVAL_US;
-	for (int i = 0; i < WRITEBACK_LOGS_MAX && !list_empty(&pool->epochs_queue); i++) {
+	for (int count = 0; count < WRITEBACK_LOGS_MAX && !list_empty(&pool->epochs_queue);) {
 		struct log *log = LIST_FIRST(&pool->epochs_queue, struct log, epochs_link);
 
 		list_remove(&log->epochs_link);
 		if (epochs_need_writeback(log) && log_has_room(log)) {
 			log->sync.wanted |= SYNC_EPOCHS;
 			log_sync_start(log);
+			count++;
 		}
 	}
 }
