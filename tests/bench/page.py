@@ -68,7 +68,7 @@ TABLES = {
         Row("consume, 1 partition", "keyed_1", "records consumed"),
         CONSUME,
         Row("consume over TLS", "tls", "records consumed"),
-        Row("consume from a cold cache", "catch_up", "records consumed"),
+        Row("consume, 16 partitions, cold cache", "catch_up", "records consumed"),
         SHARE, REPLICATED,
         Row("librdkafka: produce records of 100 B", "librdkafka", "records produced"),
         Row("librdkafka: consume them", "librdkafka", "records consumed"),
@@ -82,7 +82,7 @@ TABLES = {
         Row("produce with gzip, batches of 16 KiB", "gzip_small", "records produced", BROKER_CPU),
         Row("consume, 100 partitions", "keyed_100", "records consumed", BROKER_CPU),
         Row("consume over TLS", "tls", "records consumed", BROKER_CPU),
-        Row("consume from a cold cache", "catch_up", "records consumed", BROKER_CPU),
+        Row("consume, 16 partitions, cold cache", "catch_up", "records consumed", BROKER_CPU),
         Row("consume in a share group", "share", SHARE.title, BROKER_CPU),
         Row("three replicas, at each cluster's maximum rate", "replicated", REPLICATED.title,
             NODES_CPU),
@@ -158,7 +158,7 @@ def table(rows: list[Row], sections: dict, columns: list[str]) -> str:
     """Leaves out the rows of sections that have not been measured."""
     rows = [row for row in rows if row.section in sections]
     figures = [find(row, sections) for row in rows]
-    origins = list(dict.fromkeys(origin(sections[row.section]) for row in rows))
+    origins = sorted({origin(sections[row.section]) for row in rows})
     footnotes = dict(zip(origins, FOOTNOTES if len(origins) > 1 else [""]))
     columns = [name for name in columns if any(name in f["values"] for f in figures)]
     lines = [["", COLUMNS["kavka"], COLUMNS["apache"], "ratio", *(COLUMNS[c] for c in columns)],
@@ -175,7 +175,7 @@ def table(rows: list[Row], sections: dict, columns: list[str]) -> str:
     body = "".join("| " + " | ".join(cells) + " |\n" for cells in lines)
     notes = [f"{mark} {note}".strip() for note, mark in footnotes.items()]
     notes += [f"{mark} {meaning}" for mark, meaning in LEGEND.items() if mark in body]
-    return "\n".join([body, *notes, ""])
+    return body + "\n" + "\\\n".join(notes) + "\n"
 
 
 def with_tables(page: str, sections: dict) -> str:

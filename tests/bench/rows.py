@@ -5,7 +5,6 @@ import contextlib
 import functools
 import json
 import os
-import random
 import re
 import subprocess
 import sys
@@ -134,8 +133,8 @@ class Bench:
             else:
                 self.round(measure, one)
         # In a fixed order, one contender would always meet the same predecessor's background work.
-        for seed in range(self.options.rounds):
-            for one in random.Random(seed).sample(contenders, len(contenders)):
+        for number in range(self.options.rounds):
+            for one in reversed(contenders) if number % 2 else contenders:
                 results[one.name].append(self.round(measure, one))
         return results
 
