@@ -5,6 +5,7 @@ import io
 import json
 import unittest
 from pathlib import Path
+from unittest import mock
 
 import page
 from conditions import Trend
@@ -18,7 +19,8 @@ def section(version, utilization=0.5, is_level=True):
     results = {name: Rounds([{"utilization": 0.1, "part": {"mb": mb, "utilization": busy}}])
                for name, mb, busy in (("kavka", 100, 0.5), ("apache", 200, utilization))}
     results["apache"].is_level = is_level
-    with contextlib.redirect_stdout(io.StringIO()):
+    with (contextlib.redirect_stdout(io.StringIO()), mock.patch("figures.machine"),
+          mock.patch("figures.storage")):
         figures = Figures(ROOT)
         figures.begin("name", "about")
         figures.add("title", columns(columns(results, "part"), "mb"), "MB")
