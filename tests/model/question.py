@@ -15,8 +15,8 @@ from system import text
 # Without it, admin commands give up on a broker that is silent for five seconds.
 PATIENT = ("--timeout", WAIT_S * 1000)
 EXIT_PARTIAL = 7
-# The answers of `wait`: it holds, it does not (--once), timed out.
-WAIT_STATUSES = (0, 1, 6)
+# With `wait` and --exec, these depend on the records that a filter selects.
+ANSWER_STATUSES = (0, 1, 6)
 
 
 def iso_time(time_ms):
@@ -78,7 +78,7 @@ class Question:
         self.transcript.append("$ kavka " + shlex.join(map(str, words)))
         done = self.system.kavka(*words, status=None, seconds=2 * WAIT_S, **options)
         self.transcript += done.stderr.splitlines()
-        answers = WAIT_STATUSES if words[0] == "wait" else statuses
+        answers = ANSWER_STATUSES if words[0] == "wait" or "--exec" in words else statuses
         if "libjq rounds integers" in done.stderr and done.returncode in answers:
             raise Inexact
         if done.returncode not in statuses:
