@@ -106,6 +106,13 @@ void log_pool_set_producer_id_expiration(struct log_pool *pool, int64_t ms)
 	pool->options.producer_id_expiration_ms = ms;
 }
 
+void log_pool_tick(struct log_pool *pool)
+{
+	log_pool_retry_syncs(pool);
+	log_pool_write_epochs(pool);
+	log_pool_write_indexes(pool);
+}
+
 void log_pool_free(struct log_pool *pool)
 {
 	if (!pool)

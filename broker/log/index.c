@@ -12,7 +12,7 @@
 
 /* So many are read at once. */
 #define INDEX_BLOCK_ENTRIES 1024
-/* log_pool_tick() takes a few milliseconds of an interval at most, however many logs are active. */
+/* Writeback takes a few milliseconds of an interval at most, however many logs are active. */
 #define WRITEBACK_INTERVAL_US (500 * 1000)
 #define WRITEBACK_LOGS_MAX 64
 
@@ -196,10 +196,8 @@ void log_queue_indexes(struct log *log)
 		list_push_back(&log->pool->index_queue, &log->index_link);
 }
 
-void log_pool_tick(struct log_pool *pool)
+void log_pool_write_indexes(struct log_pool *pool)
 {
-	log_pool_retry_syncs(pool);
-	log_pool_write_epochs(pool);
 	if (list_empty(&pool->index_queue) || env_mono_us(pool->env) < pool->index_due_us)
 		return;
 	pool->index_due_us = env_mono_us(pool->env) + WRITEBACK_INTERVAL_US;

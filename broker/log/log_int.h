@@ -569,6 +569,8 @@ MUST_USE int log_finish(struct log *log, struct err *err);
 char *log_parent_path(const struct log *log);
 /* Has log_pool_tick() write what the index files of the active segment lack, if it has records. */
 void log_queue_indexes(struct log *log);
+/* Writes the indexes of a few of those logs. */
+void log_pool_write_indexes(struct log_pool *pool);
 /* Starts a few of the writes that log_write_epochs_later() has queued. */
 void log_pool_write_epochs(struct log_pool *pool);
 MUST_USE int log_rebuild_producers(struct log *log, struct err *err);
