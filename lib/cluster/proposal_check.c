@@ -134,6 +134,8 @@ static int64_t unread_count(const struct check *c, const struct cluster_topic *t
 		const struct position *commit =
 			group ? group_view_offset(group, t->name, t->partitions[i].index) : NULL;
 		int64_t next_offset = t->partitions[i].start_offset;
+		int64_t share_lag = commit ? group_view_share_lag(group, commit) : -1;
+		int64_t deleted;
 
 		if (commit && commit->error) {
 			tally_add(&c->risks->of[RISK_UNCHECKED], c->arena,
@@ -143,7 +145,10 @@ static int64_t unread_count(const struct check *c, const struct cluster_topic *t
 		}
 		if (commit)
 			next_offset = MAX(next_offset, commit->offset);
-		count += MAX(after->partitions[i].start_offset - next_offset, (int64_t)0);
+		deleted = MAX(after->partitions[i].start_offset - next_offset, (int64_t)0);
+		/* A share group can have acknowledged records beyond its start offset. Apache's
+		 * broker reports the start offset from before the last acknowledgement. */
+		count += share_lag >= 0 ? MIN(deleted, share_lag) : deleted;
 	}
 	return count;
 }

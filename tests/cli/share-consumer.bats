@@ -55,6 +55,19 @@ count_is()
 	count_is 0
 }
 
+@test "topics delete: records that a share group has acknowledged out of order are not unread" {
+	seq 1 6 | put "$T"
+	group_from_beginning "$T"
+	kafka-verifiable-share-consumer --bootstrap-server "$BROKER" --topic "$T" --group-id "$T" \
+		--max-messages 6 --acknowledgement-mode sync --ack-pattern release,accept,accept
+	run --separate-stderr "$KAVKA_BIN" topics delete "$T" -b "$BROKER" --dry-run
+	err_has "about 2 in $T for group $T"
+	share_consumer --topic "$T" --group "$T" --max-messages 2
+	run --separate-stderr "$KAVKA_BIN" topics delete "$T" -b "$BROKER" --dry-run
+	expect 0
+	[[ $stderr != *"for group"* ]]
+}
+
 @test "share-consumer: a new group begins with what is new" {
 	put "$T" <<<old
 	share_consumer --topic "$T" --group "$T" --max-messages 1 >printed 2>told &
