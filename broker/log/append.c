@@ -214,7 +214,6 @@ static int write_batches(struct log *log, const uint8_t *data, size_t len, enum 
 			       log->path);
 	if (rc < 0)
 		return log_error(log, rc, err, "opening the active segment");
-	log->tail.len = 0;
 	rc = write_at_end(log, data, len, info, err);
 	disk_reserve_release(len);
 	if (rc < 0)
@@ -258,8 +257,6 @@ int log_append_leader(struct log *log, const struct log_append *request,
 	if (check_producers(log, request, data, len, info) != KERR_NONE || info->is_duplicate)
 		goto done;
 	rc = write_batches(log, data, len, use, info, err);
-	if (rc == 0 && request->has_readers)
-		log->tail = tail_cache_put(&log->pool->tails, data, len, env_mono_us(log_env(log)));
 done:
 	slice_unref(&owned);
 	if (rc < 0 || info->error != KERR_NONE)

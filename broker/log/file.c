@@ -126,7 +126,6 @@ void log_pool_free(struct log_pool *pool)
 	shared_config_unref(pool->config);
 	compressor_free(pool->codecs);
 	pool_scratch_free(pool);
-	tail_cache_fini(&pool->tails);
 	free(pool);
 }
 
@@ -269,7 +268,6 @@ void log_move_to_pool(struct log *log, struct log_pool *pool)
 {
 	assert(log->pool->open_count == 0);
 	log->pool = pool;
-	log->tail.len = 0;
 	log_take_config(log, log->config);
 }
 

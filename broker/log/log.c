@@ -314,7 +314,6 @@ void log_place_note(struct log *log, const struct batch *b, int64_t pos)
 void log_places_clear(struct log *log)
 {
 	log->place_count = log->place_next = 0;
-	log->tail.len = 0;
 }
 
 /* ---- Opening --------------------------------------------------------------------------------- */

@@ -255,7 +255,6 @@ struct log_append {
 	int32_t leader_epoch;
 	enum log_origin origin;
 	struct arena *arena;	/* texts and record errors of the result live there */
-	bool has_readers;	/* they will read it at once, so a copy is worth keeping */
 	/* Transactional batches, KIP-890: refused (INVALID_TXN_STATE) unless the
 	 * transaction is open here or `verification_guard` is log_txn_verify_start()'s. */
 	bool verify_txn;

@@ -5,7 +5,6 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "log/log.h"
-#include "log/tail_cache.h"
 #include "metrics/metrics.h"
 #include "wire/batch.h"
 
@@ -57,7 +56,6 @@ struct log_pool {
 	struct list_node epochs_queue;	/* log.epochs_link: likewise */
 	int64_t epochs_due_us;
 	struct histogram flush_times;
-	struct tail_cache tails;
 	uint8_t *scratch;		/* for one scan or lookup */
 	size_t scratch_len;
 	uint64_t headers_serial;	/* of the walk whose window `headers` is */
@@ -494,7 +492,6 @@ struct log {
 	struct snapshots snapshots;
 	struct batch_place *places; /* LOG_PLACES of them, the oldest goes; NULL: none yet */
 	unsigned place_next, place_count;
-	struct tail_entry tail;		/* the last bytes of the log, in the pool's cache */
 	struct list_node doomed;
 	struct log_sync sync;
 	int64_t stored_start_offset;	/* in the file, if epochs.is_start_unwritten */

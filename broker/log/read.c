@@ -192,15 +192,6 @@ static struct buf *copy_new(size_t len)
 	return copy;
 }
 
-/* Copies the range if it is the log's last append, and that is still cached. */
-static bool read_tail(struct log *log, const struct file_range *range, uint8_t *out)
-{
-	return range->len == log->tail.len && !log->is_offline &&
-	       range->file == log_active(log)->file.ref &&
-	       range->pos + (int64_t)range->len == log_active(log)->size_bytes &&
-	       tail_cache_get(&log->pool->tails, &log->tail, env_mono_us(log_env(log)), out);
-}
-
 static int read_range(struct log *log, struct file_range *range, bool verify_crc,
 		      struct file_range *uncached, struct slice *out, struct err *err)
 {
@@ -216,10 +207,7 @@ static int read_range(struct log *log, struct file_range *range, bool verify_crc
 	if (!log->is_offline && range->file == log_active(log)->file.ref)
 		len = MIN(len, (size_t)(log_active(log)->size_bytes - range->pos));
 	buf = copy_new(len);
-	if (!verify_crc && read_tail(log, range, buf->data))
-		n = (ssize_t)range->len;
-	else
-		n = log_pread(log, range->file, buf->data, len, range->pos, uncached);
+	n = log_pread(log, range->file, buf->data, len, range->pos, uncached);
 	if (n >= 0) {
 		*out = slice_of(buf, 0, MIN((size_t)n, range->len));
 		range->len = note_next(log, range, out, (size_t)n, verify_crc);

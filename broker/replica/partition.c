@@ -448,7 +448,6 @@ void partition_append_txn(struct partition *p, struct slice records, enum append
 		.leader_epoch = p->leader_epoch,
 		.origin = origin == APPEND_CLIENT ? LOG_ORIGIN_CLIENT : LOG_ORIGIN_COORDINATOR,
 		.arena = arena,
-		.has_readers = !list_empty(&p->fetch_waiters),
 		.verify_txn = txn->is_checked,
 		.verification_guard = txn->guard,
 		.transaction_version = txn->version,
