@@ -145,7 +145,7 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 		unknown += lag.has_unknown;
 		counted += !lag.has_unknown && (at.committed >= 0 || lag.known > 0);
 		if (at.committed >= 0 && at.end >= 0)
-			lost += at.committed < at.start || at.committed > at.end;
+			lost += lag.removed > 0 || at.committed > at.end;
 		if (lag.known > 0)
 			peek.targets[peek.count++] =
 				(struct peek_target){.topic = p->topic,

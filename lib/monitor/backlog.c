@@ -75,6 +75,16 @@ static int64_t partition_lag(const struct backlog_partition *at)
 	return at->share_lag >= 0 ? MIN(lag, at->share_lag) : lag;
 }
 
+static int64_t partition_removed(const struct backlog_partition *at, int64_t start)
+{
+	struct lag_sum whole = lag_of_partition((struct lag_offsets){.committed = at->committed,
+								     .start = start,
+								     .end = at->end,
+								     .share_lag = at->share_lag});
+
+	return MIN(partition_lag_at(at, at->committed, start).removed, whole.removed);
+}
+
 static struct position partition_position(const struct backlog_partition *at)
 {
 	return (struct position){at->topic, at->index, at->next, .leader_epoch = -1};
@@ -163,7 +173,7 @@ static int pass_offsets(struct backlog_pass *pass, const struct group_view *grou
 		struct backlog_partition *at = pass->partitions[i];
 		int64_t start = partition_needs_start(at) ? positions[n++].offset : 0;
 
-		pass->backlog->removed += partition_lag_at(at, at->committed, start).removed;
+		pass->backlog->removed += partition_removed(at, start);
 		/* A commit beyond the end says nothing about the records that are in the log. */
 		partition_begin_at(at, at->committed > at->end ? start : MAX(at->committed, start));
 	}

@@ -55,7 +55,7 @@ count_is()
 	count_is 0
 }
 
-@test "topics delete: records that a share group has acknowledged out of order are not unread" {
+@test "share-consumer: acknowledged records are neither unread before a deletion nor missed after it" {
 	seq 1 6 | put "$T"
 	group_from_beginning "$T"
 	kafka-verifiable-share-consumer --bootstrap-server "$BROKER" --topic "$T" --group-id "$T" \
@@ -66,6 +66,11 @@ count_is()
 	run --separate-stderr "$KAVKA_BIN" topics delete "$T" -b "$BROKER" --dry-run
 	expect 0
 	[[ $stderr != *"for group"* ]]
+	"$KAVKA_BIN" topics purge "$T" -b "$BROKER" --yes
+	run -0 "$KAVKA_BIN" wait --group "$T" --caught-up -b "$BROKER"
+	[[ $output != *missed* ]]
+	run "$KAVKA_BIN" doctor --group "$T" -b "$BROKER"
+	[[ $output == *"0 records behind"* && $output != *"out of range"* ]]
 }
 
 @test "share-consumer: a new group begins with what is new" {

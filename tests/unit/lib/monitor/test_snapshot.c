@@ -250,6 +250,20 @@ static void test_lag_by_group_type(void **state)
 	assert_int_equal(lag_of("Consumer", 101, NOT_KNOWN, true), NOT_KNOWN);
 }
 
+static void test_acknowledged_records_do_not_count_as_removed(void **state)
+{
+	static const struct {
+		int64_t share_lag, removed;
+	} cases[] = {{NOT_KNOWN, 6}, {10, 6}, {5, 1}, {4, 0}, {0, 0}};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct lag_offsets at = {.start = 6, .end = 10, .share_lag = cases[i].share_lag};
+
+		assert_int_equal(lag_of_partition(at).removed, cases[i].removed);
+	}
+}
+
 /* Group g has read 5 records in each of the two partitions of t. */
 static const struct snapshot *take_partitions(struct top_model *m, const char *partitions,
 					      const char *offsets_partitions)
@@ -407,6 +421,7 @@ int main(void)
 		cmocka_unit_test(test_groups_lag),
 		cmocka_unit_test(test_lag_of_a_group_without_partitions),
 		cmocka_unit_test(test_lag_by_group_type),
+		cmocka_unit_test(test_acknowledged_records_do_not_count_as_removed),
 		cmocka_unit_test(test_a_sum_with_an_unknown_part_is_unknown),
 		cmocka_unit_test(test_an_idle_partition_does_not_make_a_group_idle),
 		cmocka_unit_test(test_partitions_under_min_isr),
