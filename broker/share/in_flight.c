@@ -12,22 +12,6 @@
 
 /* ---- Spans ----------------------------------------------------------------------------------- */
 
-void in_flight_check(const struct in_flight *f)
-{
-	int64_t next = f->start_offset;
-
-	for (size_t i = 0; i < f->count; i++) {
-		const struct share_span *s = &f->spans[i];
-
-		assert(s->first == next);
-		assert(s->last >= s->first);
-		assert(s->change == SHARE_CHANGE_NONE || s->state == SHARE_ACQUIRED ||
-		       s->state == SHARE_ARCHIVING);
-		next = s->last + 1;
-	}
-	assert(next == f->end_offset);
-}
-
 /* The index of the span that contains `offset`, or `count` if it is beyond all spans. */
 static size_t span_at(const struct in_flight *f, int64_t offset)
 {

@@ -109,7 +109,4 @@ void in_flight_write_end(struct in_flight *f, bool is_written);
 size_t in_flight_dead(const struct in_flight *f, struct arena *arena, struct share_span **out);
 void in_flight_bury(struct in_flight *f, int64_t first, int64_t last);
 
-/* For tests: asserts the invariants, such as that the spans are contiguous. */
-void in_flight_check(const struct in_flight *f);
-
 #endif

@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "base/java_regex.h"
 #include "base/map.h"
+#include "base/hex.h"
 #include "base/mem.h"
 #include "base/utf8.h"
 
@@ -181,12 +182,11 @@ static int take_number(struct parser *p, uint32_t base, int digits_max, uint32_t
 	int count = 0;
 
 	for (*value = 0; count < digits_max && p->at < p->end; count++, p->at++) {
-		int c = tolower((unsigned char)*p->at);
-		uint32_t digit = (uint32_t)(isdigit(c) ? c - '0' : c - 'a' + 10);
+		int digit = hex_digit(*p->at);
 
-		if (!isxdigit(c) || digit >= base)
+		if (digit < 0 || (uint32_t)digit >= base)
 			break;
-		*value = MIN(*value * base + digit, UINT32_C(1) << 24);
+		*value = MIN(*value * base + (uint32_t)digit, UINT32_C(1) << 24);
 	}
 	return count;
 }

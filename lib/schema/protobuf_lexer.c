@@ -1,5 +1,7 @@
 #include "schema/protobuf_lexer.h"
 
+#include "base/hex.h"
+
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdarg.h>
@@ -57,7 +59,7 @@ static unsigned digits_read(const char **pos, unsigned base, unsigned max, uint3
 	unsigned count = 0;
 
 	for (*value = 0; count < max && isxdigit((unsigned char)**pos); count++, ++*pos) {
-		unsigned digit = **pos <= '9' ? **pos - '0' : (**pos | 0x20) - 'a' + 10;
+		unsigned digit = (unsigned)hex_digit(**pos);
 
 		if (digit >= base)
 			break;

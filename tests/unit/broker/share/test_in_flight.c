@@ -44,10 +44,26 @@ static bool is_done(enum share_record_state state)
 	return state == SHARE_ACKNOWLEDGED || state == SHARE_ARCHIVED;
 }
 
+static void check_spans(const struct in_flight *f)
+{
+	int64_t next = f->start_offset;
+
+	for (size_t i = 0; i < f->count; i++) {
+		const struct share_span *s = &f->spans[i];
+
+		assert_true(s->first == next);
+		assert_true(s->last >= s->first);
+		assert_true(s->change == SHARE_CHANGE_NONE || s->state == SHARE_ACQUIRED ||
+			    s->state == SHARE_ARCHIVING);
+		next = s->last + 1;
+	}
+	assert_true(next == f->end_offset);
+}
+
 /* The spans and the list must agree on each record. */
 static void compare(const struct world *w)
 {
-	in_flight_check(&w->flight);
+	check_spans(&w->flight);
 	for (int64_t i = 0; i < w->flight.start_offset; i++)
 		assert_true(is_done(w->records[i].state));
 	for (size_t s = 0; s < w->flight.count; s++)
@@ -304,7 +320,7 @@ static int64_t deliver_and_release(struct in_flight *f, struct arena *arena)
 
 	for (int64_t next = in_flight_next(f); next < 32 && !t.is_over; next = (next | 1) + 1)
 		in_flight_take(f, next, next | 1, &t);
-	in_flight_check(f);
+	check_spans(f);
 	in_flight_release(f, 1);
 	assert_true(in_flight_write_begin(f, arena, &written));
 	in_flight_write_end(f, true);
