@@ -191,7 +191,7 @@ static void peeking_report(struct peeking *k, const struct group_partition *p)
 	} else if (p->lag < 0) {
 		output_note(run, "%s: the committed offset is beyond the end of the log", name);
 	}
-	if (p->removed > 0)
+	if (p->lag > 0 && p->committed >= 0 && p->committed < p->start)
 		output_note(run, "%s: offsets %" PRId64 " to %" PRId64 " have been removed", name,
 			    p->committed, p->start - 1);
 	if (t && t->has_skipped_aborted)

@@ -87,7 +87,7 @@ struct lag_sum lag_of_partition(struct lag_offsets at)
 		lag.known = at.end - at.committed;
 	else
 		return unknown;
-	if (at.start > at.committed) {
+	if (at.start > at.committed && at.end >= 0) {
 		/* A share group may have acknowledged the removed records, so only the lag that
 		 * the remaining ones cannot account for is certainly lost. */
 		int64_t remaining = MIN(MAX(at.end - at.start, (int64_t)0), lag.known);

@@ -19,7 +19,7 @@ struct position;
 /* Of one or more partitions. A zeroed struct is the empty sum. */
 struct lag_sum {
 	int64_t known;       /* the sum of the known parts */
-	int64_t removed;     /* how much of that lies below the log start offsets */
+	int64_t removed;     /* how much of that certainly lies below the log start offsets */
 	int64_t uncommitted; /* how much of it is in partitions without a commit */
 	bool has_unknown;
 };
