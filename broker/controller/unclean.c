@@ -180,11 +180,15 @@ static bool log_is_better(const struct broker_heartbeat_request_log_end *a,
 /* A leader commits records of older epochs without writing one of its own, so a later epoch alone
  * may be that of a diverged tail. Nobody has accepted a loss when the last leader returns: it gives
  * way only to a log that continues its own, or has committed more. */
-static bool log_supersedes(const struct broker_heartbeat_request_log_end *log,
+static bool log_supersedes(const struct partition_change *p,
+			   const struct broker_heartbeat_request_log_end *log,
 			   const struct broker_heartbeat_request_log_end *last_leader)
 {
 	if (last_leader->end_offset < 0) /* not open, so it may have anything */
 		return false;
+	/* The last leader wrote the epoch before the leaderless one, even if it has lost it all. */
+	if (log->last_epoch >= 0 && log->last_epoch == p->partition->leader_epoch - 1)
+		return true;
 	if (last_leader->last_epoch < 0) /* empty, so only a commit shows a common history */
 		return log->high_watermark >= last_leader->end_offset;
 	return log->last_epoch == last_leader->last_epoch ||
@@ -204,7 +208,7 @@ static int32_t unclean_best(const struct partition_change *p, int32_t from_id, b
 		const struct broker_heartbeat_request_log_end *end = unclean_log_end(p, id);
 
 		if (end && log_is_better(end, best, deleted_end) &&
-		    (!is_last_leader || log_supersedes(end, from)) &&
+		    (!is_last_leader || log_supersedes(p, end, from)) &&
 		    (p->election == ELECT_UNCLEAN || partition_replica_is_online(p, id))) {
 			best = end;
 			best_id = id;

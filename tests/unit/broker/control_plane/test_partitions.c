@@ -209,6 +209,22 @@ static void test_last_leader_yields_only_to_a_continuation(void **state UNUSED)
 	assert_int_equal(partition("t", 0)->leader, 3);
 }
 
+/* 4 has lost all that it wrote in epoch 2; 2 has it, but has lost its high watermark. */
+static void test_last_leader_yields_to_its_own_epoch(void **state UNUSED)
+{
+	lose_leader("false");
+	heartbeat(4, false, false);
+	heartbeat(4, true, false);
+	heartbeat(4, true, true);
+	incarnation++;
+	assert_int_equal(add_broker(4, "d"), 0);
+	assert_int_equal(partition("t", 0)->leader_epoch, 3);
+	report_committed(2, 0, 2, 56, 0);
+	report_committed(3, 0, 0, 55, 55);
+	report_committed(4, 0, 0, 40, 40);
+	assert_int_equal(partition("t", 0)->leader, 2);
+}
+
 /* 3 has committed more than 4 has; 2 continues the log of 3, but has lost its high watermark. */
 static void test_successor_of_last_leader_yields_too(void **state UNUSED)
 {
@@ -779,6 +795,7 @@ int main(void)
 		TEST(test_unclean_election_waits_for_one_session),
 		TEST(test_requested_election_waits_for_reports),
 		TEST(test_last_leader_yields_only_to_a_continuation),
+		TEST(test_last_leader_yields_to_its_own_epoch),
 		TEST(test_successor_of_last_leader_yields_too),
 		TEST(test_closed_log_of_last_leader_is_not_empty),
 		TEST(test_intact_last_leader_does_not_wait),
