@@ -13,6 +13,8 @@
 
 #define SAY_PLACE "sim"
 #define SESSION_MS 3000
+/* Timers count whole milliseconds. */
+#define SESSION_MIN_US ((SESSION_MS - 1) * INT64_C(1000))
 #define REBALANCE_MS 3000 /* not below SESSION_MS: nobody is thrown out for it who is heard of */
 #define HEARTBEAT_MS 600
 #define RETRY_MS 150
@@ -139,7 +141,7 @@ static void check_expelled(struct member *m)
 	struct sim *s = m->client.sim;
 	int64_t silent_us = sim_now_us(s) - m->heard_us;
 
-	if (m->is_in && silent_us < SESSION_MS * 1000 &&
+	if (m->is_in && silent_us < SESSION_MIN_US &&
 	    checks_is_coordinator(s, m->coordinator, TEAM))
 		sim_fail(s,
 			 "node %d does not know member %s of generation %d, which it heard %d ms "

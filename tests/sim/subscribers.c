@@ -15,6 +15,8 @@
 #define GROUP "subscribers"
 #define SUBSCRIBERS 4
 #define SESSION_MS 3000 /* as configured in servers.c */
+/* Timers count whole milliseconds. */
+#define SESSION_MIN_US ((SESSION_MS - 1) * INT64_C(1000))
 #define REBALANCE_MS 20000
 #define HEARTBEAT_MS 400
 #define RETRY_MS 150
@@ -152,7 +154,7 @@ static void check_expelled(struct subscriber *m)
 	/* Only a coordinator that has loaded the group since can have found an old removal. */
 	if (m->has_lapsed && m->heard_leader_epoch != coordinator_leader_epoch(s))
 		return;
-	if (m->epoch > 0 && silent_us < SESSION_MS * 1000 &&
+	if (m->epoch > 0 && silent_us < SESSION_MIN_US &&
 	    checks_is_coordinator(s, m->coordinator, GROUP))
 		sim_fail(s, "node %d does not know subscriber %s of epoch %d, heard %d ms ago",
 			 m->coordinator, m->id, m->epoch, (int)(silent_us / 1000));
@@ -206,7 +208,7 @@ static void find_coordinator(struct subscriber *m)
  * a member may have lost them without knowing yet. */
 static unsigned surely_owned(const struct subscriber *m)
 {
-	bool is_heard = sim_now_us(m->client.sim) - m->heard_us < SESSION_MS * 1000;
+	bool is_heard = sim_now_us(m->client.sim) - m->heard_us < SESSION_MIN_US;
 
 	return is_heard ? m->owned : 0;
 }
@@ -405,7 +407,7 @@ static void member_heard(struct subscriber *m, const struct turn *t, const struc
 		subscriber_failed(m, h->error);
 		return;
 	}
-	if (m->epoch > 0 && sim_now_us(m->client.sim) - m->heard_us >= SESSION_MS * 1000)
+	if (m->epoch > 0 && sim_now_us(m->client.sim) - m->heard_us >= SESSION_MIN_US)
 		m->has_lapsed = true;
 	if (checks_is_coordinator(m->client.sim, m->coordinator, GROUP)) {
 		m->heard_us = t->began_us;
