@@ -222,6 +222,7 @@ static int peeking_print(struct peeking *k, int *code, struct err *err)
 		peeking_print_records(k, &k->peek.targets[i]);
 	for (unsigned i = 0; i < view->partition_count; i++)
 		peeking_report(k, &view->partitions[i]);
+	groups_report_acknowledged(g, view);
 
 	const char *warning = csv_format_warning(k->decoding.formatter.csv);
 

@@ -73,6 +73,22 @@ count_is()
 	[[ $output == *"0 records behind"* && $output != *"out of range"* ]]
 }
 
+@test "share-consumer: peek and --age say when they may show acknowledged records" {
+	seq 1 6 | put "$T"
+	group_from_beginning "$T"
+	share_consumer --topic "$T" --group "$T" --max-messages 6 --release
+	run -0 "$KAVKA_BIN" groups describe "$T" --age -b "$BROKER"
+	[[ $output != *acknowledged* ]]
+	kafka-verifiable-share-consumer --bootstrap-server "$BROKER" --topic "$T" --group-id "$T" \
+		--max-messages 6 --acknowledgement-mode sync --ack-pattern release,accept,accept
+	run -0 "$KAVKA_BIN" groups describe "$T" -b "$BROKER"
+	[[ $output != *acknowledged* ]]
+	run -0 --separate-stderr "$KAVKA_BIN" groups describe "$T" --age -b "$BROKER"
+	err_has "may include acknowledged records"
+	run -0 --separate-stderr "$KAVKA_BIN" groups peek "$T" -b "$BROKER"
+	err_has "may include acknowledged records"
+}
+
 @test "share-consumer: a new group begins with what is new" {
 	put "$T" <<<old
 	share_consumer --topic "$T" --group "$T" --max-messages 1 >printed 2>told &
