@@ -186,7 +186,7 @@ static bool log_supersedes(const struct partition_change *p,
 {
 	if (last_leader->end_offset < 0) /* not open, so it may have anything */
 		return false;
-	/* The last leader wrote the epoch before the leaderless one, even if it has lost it all. */
+	/* Only the last leader can have written the previous epoch: this log continues its own. */
 	if (log->last_epoch >= 0 && log->last_epoch == p->partition->leader_epoch - 1)
 		return true;
 	if (last_leader->last_epoch < 0) /* empty, so only a commit shows a common history */

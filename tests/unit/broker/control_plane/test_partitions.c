@@ -209,8 +209,8 @@ static void test_last_leader_yields_only_to_a_continuation(void **state UNUSED)
 	assert_int_equal(partition("t", 0)->leader, 3);
 }
 
-/* 4 has lost all that it wrote in epoch 2; 2 has it, but has lost its high watermark. */
-static void test_last_leader_yields_to_its_own_epoch(void **state UNUSED)
+/* 4 leads in epoch 2, and returns from a crash. */
+static void last_leader_returns_in_epoch_3(void)
 {
 	lose_leader("false");
 	heartbeat(4, false, false);
@@ -219,6 +219,30 @@ static void test_last_leader_yields_to_its_own_epoch(void **state UNUSED)
 	incarnation++;
 	assert_int_equal(add_broker(4, "d"), 0);
 	assert_int_equal(partition("t", 0)->leader_epoch, 3);
+}
+
+static void test_last_leader_does_not_yield_to_an_older_epoch(void **state UNUSED)
+{
+	last_leader_returns_in_epoch_3();
+	report_committed(2, 0, 1, 56, 30);
+	report_committed(3, 0, 0, 30, 30);
+	report_committed(4, 0, 0, 40, 40);
+	assert_int_equal(partition("t", 0)->leader, 4);
+}
+
+static void test_emptied_last_leader_does_not_yield_to_a_shorter_log(void **state UNUSED)
+{
+	last_leader_returns_in_epoch_3();
+	report_committed(2, 0, 2, 56, 56);
+	report_committed(3, 0, 0, 30, 30);
+	report_committed(4, 0, -1, 60, 60);
+	assert_int_equal(partition("t", 0)->leader, 4);
+}
+
+/* 4 has lost all that it wrote in epoch 2; 2 has it, but has lost its high watermark. */
+static void test_last_leader_yields_to_its_own_epoch(void **state UNUSED)
+{
+	last_leader_returns_in_epoch_3();
 	report_committed(2, 0, 2, 56, 0);
 	report_committed(3, 0, 0, 55, 55);
 	report_committed(4, 0, 0, 40, 40);
@@ -795,6 +819,8 @@ int main(void)
 		TEST(test_unclean_election_waits_for_one_session),
 		TEST(test_requested_election_waits_for_reports),
 		TEST(test_last_leader_yields_only_to_a_continuation),
+		TEST(test_last_leader_does_not_yield_to_an_older_epoch),
+		TEST(test_emptied_last_leader_does_not_yield_to_a_shorter_log),
 		TEST(test_last_leader_yields_to_its_own_epoch),
 		TEST(test_successor_of_last_leader_yields_too),
 		TEST(test_closed_log_of_last_leader_is_not_empty),

@@ -262,6 +262,10 @@ static void test_acknowledged_records_do_not_count_as_removed(void **state)
 
 		assert_int_equal(lag_of_partition(at).removed, cases[i].removed);
 	}
+
+	struct lag_offsets without_end = {.start = 6, .end = NOT_KNOWN, .share_lag = 4};
+
+	assert_int_equal(lag_of_partition(without_end).removed, 0);
 }
 
 /* Group g has read 5 records in each of the two partitions of t. */
