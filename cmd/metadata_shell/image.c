@@ -1,5 +1,6 @@
 #include "cmd/metadata_shell/shell_int.h"
 
+#include "base/affix.h"
 #include "base/mem.h"
 #include "base/order.h"
 #include "metadata/delta.h"
@@ -71,13 +72,6 @@ static int read_batch(struct reader *r, const struct batch *b, struct err *err)
 	return 0;
 }
 
-static bool has_suffix(const char *name, const char *suffix)
-{
-	size_t len = strlen(name), suffix_len = strlen(suffix);
-
-	return len > suffix_len && strcmp(name + len - suffix_len, suffix) == 0;
-}
-
 static int read_file(struct reader *r, const char *path, struct err *err)
 {
 	struct segment_file f;
@@ -94,7 +88,7 @@ static int read_file(struct reader *r, const char *path, struct err *err)
 		}
 	}
 	/* A log may end in a partly written batch, but a snapshot must end with its footer. */
-	if (rc == 0 && has_suffix(path, SNAPSHOT_SUFFIX) && !r->has_footer)
+	if (rc == 0 && text_ends_with(path, SNAPSHOT_SUFFIX) && !r->has_footer)
 		rc = err_set(err, E_CORRUPT, "%s: the snapshot has no footer", path);
 	segment_file_close(&f);
 	return rc;

@@ -7,9 +7,9 @@
 #include "base/re2_regex.h"
 
 #include "base/arena.h"
+#include "base/hex.h"
 #include "base/java_regex.h"
 #include "base/map.h"
-#include "base/hex.h"
 #include "base/mem.h"
 #include "base/utf8.h"
 

@@ -9,6 +9,9 @@
 
 #define SIM_TOPIC "numbers"
 #define SIM_GROUP "readers"
+#define SESSION_MS 3000 /* of group members, as configured in servers.c */
+/* Timers count whole milliseconds. */
+#define SESSION_MIN_US ((SESSION_MS - 1) * INT64_C(1000))
 /* Records with keys, compacted now and then: one partition. */
 #define KEYS_TOPIC "keys"
 #define KEYS_COUNT 8

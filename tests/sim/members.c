@@ -12,9 +12,6 @@
 #include <stdio.h>
 
 #define SAY_PLACE "sim"
-#define SESSION_MS 3000
-/* Timers count whole milliseconds. */
-#define SESSION_MIN_US ((SESSION_MS - 1) * INT64_C(1000))
 #define REBALANCE_MS 3000 /* not below SESSION_MS: nobody is thrown out for it who is heard of */
 #define HEARTBEAT_MS 600
 #define RETRY_MS 150

@@ -14,9 +14,6 @@
 #define SAY_PLACE "sim"
 #define GROUP "subscribers"
 #define SUBSCRIBERS 4
-#define SESSION_MS 3000 /* as configured in servers.c */
-/* Timers count whole milliseconds. */
-#define SESSION_MIN_US ((SESSION_MS - 1) * INT64_C(1000))
 #define REBALANCE_MS 20000
 #define HEARTBEAT_MS 400
 #define RETRY_MS 150
