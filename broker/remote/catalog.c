@@ -190,7 +190,7 @@ int64_t lineage_match_end(const struct lineage *lineage, const struct remote_seg
 
 /* Sets *piece if that segment has any record of the history from `offset` on. */
 static bool catalog_try(const struct catalog *c, const struct lineage *lineage, size_t index,
-			int64_t offset, struct piece *piece)
+			int64_t offset, struct remote_piece *piece)
 {
 	struct remote_segment *s = c->segments[index];
 	int64_t end_offset;
@@ -202,12 +202,12 @@ static bool catalog_try(const struct catalog *c, const struct lineage *lineage, 
 	end_offset = lineage_match_end(lineage, s);
 	if (end_offset <= offset)
 		return false;
-	*piece = (struct piece){s, offset, end_offset, index};
+	*piece = (struct remote_piece){s, offset, end_offset, index};
 	return true;
 }
 
 bool catalog_find(const struct catalog *c, const struct lineage *lineage, int64_t offset,
-		  struct piece *piece)
+		  struct remote_piece *piece)
 {
 	size_t next = piece->index + 1, count;
 
@@ -228,7 +228,7 @@ bool catalog_find(const struct catalog *c, const struct lineage *lineage, int64_
 int64_t catalog_covered_end(const struct catalog *c, const struct lineage *lineage, int64_t offset,
 			    int64_t limit_offset)
 {
-	struct piece piece = {0};
+	struct remote_piece piece = {0};
 
 	while (offset < limit_offset && catalog_find(c, lineage, offset, &piece) &&
 	       piece.offset == offset)
@@ -265,7 +265,7 @@ int64_t catalog_start_after_deletions(const struct catalog *c, const struct line
 				      int64_t start_offset, int64_t local_start_offset)
 {
 	int64_t limit_offset = MIN(catalog_deleted_end(c, lineage), local_start_offset);
-	struct piece piece = {0};
+	struct remote_piece piece = {0};
 
 	for (int64_t offset = start_offset; offset < limit_offset; offset = piece.end_offset) {
 		if (!catalog_find(c, lineage, offset, &piece))
@@ -360,7 +360,7 @@ struct epoch_entry *catalog_restore_epochs(const struct catalog *c, const struct
 int64_t catalog_retained_start(const struct catalog *c, const struct lineage *lineage,
 			       const struct remote_retention *r)
 {
-	struct piece piece = {0};
+	struct remote_piece piece = {0};
 	int64_t offset = r->start_offset, bytes = 0;
 
 	/* The total includes the segments of other histories, so it is only an upper bound. */

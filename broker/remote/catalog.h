@@ -93,7 +93,7 @@ bool lineage_admits(const struct lineage *lineage, const struct remote_segment *
 int64_t lineage_match_end(const struct lineage *lineage, const struct remote_segment *segment);
 
 /* The offsets [offset, end_offset) of a history, as a finished copy has them. */
-struct piece {
+struct remote_piece {
 	struct remote_segment *segment;
 	int64_t offset, end_offset;
 	size_t index;
@@ -102,7 +102,7 @@ struct piece {
 /* Finds the piece that begins at `offset`, or else the first later one. It is quickest if *piece is
  * the previous one; otherwise it must be zeroed. */
 bool catalog_find(const struct catalog *c, const struct lineage *lineage, int64_t offset,
-		  struct piece *piece);
+		  struct remote_piece *piece);
 /* Where the pieces that follow each other from `offset` on end; `offset` if there is none. */
 int64_t catalog_covered_end(const struct catalog *c, const struct lineage *lineage, int64_t offset,
 			    int64_t limit_offset);

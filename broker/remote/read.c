@@ -29,7 +29,7 @@
 #define WINDOW_BLOCKS_MAX 256
 
 int read_piece(const struct remote_partition *rp, const struct partition *p, int64_t offset,
-	       struct piece *piece, struct err *err)
+	       struct remote_piece *piece, struct err *err)
 {
 	struct lineage lineage = remote_lineage(p);
 
@@ -189,7 +189,7 @@ static int cursor_place(struct remote_partition *rp, struct cursor *cursor,
 /* Moves the cursor to the first batch that ends after piece->offset, or to the end of the segment.
  * It keeps its progress if a block is missing, so a waiting reader does not pin the index. */
 static int cursor_seek(struct remote_partition *rp, struct cursor *cursor,
-		       const struct piece *piece, struct batch *b, struct err *err)
+		       const struct remote_piece *piece, struct batch *b, struct err *err)
 {
 	const struct remote_segment *s = piece->segment;
 	int rc = cursor_place(rp, cursor, s, piece->offset, err);
@@ -228,7 +228,7 @@ static int cursor_seek(struct remote_partition *rp, struct cursor *cursor,
 
 /* False unless a remote segment begins where the piece ends. */
 static bool piece_advance(const struct remote_partition *rp, const struct partition *p,
-			  struct piece *piece)
+			  struct remote_piece *piece)
 {
 	struct lineage lineage = remote_lineage(p);
 	int64_t offset = piece->end_offset;
@@ -238,8 +238,8 @@ static bool piece_advance(const struct remote_partition *rp, const struct partit
 	       piece->segment->start_offset == offset && piece->segment->size_bytes > 0;
 }
 
-static void read_ahead(struct remote_partition *rp, const struct partition *p, struct piece piece,
-		       const struct cursor *cursor)
+static void read_ahead(struct remote_partition *rp, const struct partition *p,
+		       struct remote_piece piece, const struct cursor *cursor)
 {
 	int64_t pos = cursor->next_pos;
 	struct slice index;
@@ -319,8 +319,9 @@ static int cursor_read(struct remote_partition *rp, struct cursor *cursor,
 	return 0;
 }
 
-int read_batches(struct remote_partition *rp, const struct partition *p, const struct piece *piece,
-		 const struct read_options *options, struct remote_batches *out, struct err *err)
+int read_batches(struct remote_partition *rp, const struct partition *p,
+		 const struct remote_piece *piece, const struct read_options *options,
+		 struct remote_batches *out, struct err *err)
 {
 	const struct remote_segment *s = piece->segment;
 	int64_t end_offset = MIN(piece->end_offset, log_local_start_offset(p->log));
@@ -355,7 +356,7 @@ int read_batches(struct remote_partition *rp, const struct partition *p, const s
 
 /* Adds the aborted transactions whose marker is in the piece, and which began below `end_offset`.
  * 1: no later one did. */
-static int aborted_in_piece(struct remote_partition *rp, const struct piece *piece,
+static int aborted_in_piece(struct remote_partition *rp, const struct remote_piece *piece,
 			    int64_t end_offset, struct arena *arena, struct read_result *result,
 			    struct err *err)
 {
@@ -390,7 +391,7 @@ static int read_aborted(struct remote_partition *rp, struct partition *p, int64_
 			struct err *err)
 {
 	int64_t local_offset = log_local_start_offset(p->log);
-	struct piece piece = {0};
+	struct remote_piece piece = {0};
 
 	for (; offset < local_offset; offset = piece.end_offset) {
 		int rc = read_piece(rp, p, offset, &piece, err);
@@ -425,7 +426,7 @@ bool remote_read(struct shard *on, struct partition *p, const struct read_option
 {
 	struct remote_partition *rp = remote_partition_of(on->remote, p->key, p->topic);
 	struct remote_batches batches = {.next_offset = options->offset};
-	struct piece piece = {0};
+	struct remote_piece piece = {0};
 	struct err err = {0};
 	int rc;
 

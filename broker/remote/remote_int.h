@@ -278,10 +278,10 @@ struct remote_batches {
 /* The piece at `offset`, as for catalog_find(). E_AGAIN: the metadata are being read;
  * E_NOT_FOUND. */
 MUST_USE int read_piece(const struct remote_partition *rp, const struct partition *p,
-			int64_t offset, struct piece *piece, struct err *err);
+			int64_t offset, struct remote_piece *piece, struct err *err);
 /* Reads from piece->offset on, but not beyond the local start. E_AGAIN, E_CORRUPT, the store's. */
 MUST_USE int read_batches(struct remote_partition *rp, const struct partition *p,
-			  const struct piece *piece, const struct read_options *options,
+			  const struct remote_piece *piece, const struct read_options *options,
 			  struct remote_batches *out, struct err *err);
 /* The error code to send to a client for that failure. KERR_NONE: the request has to wait. */
 enum kafka_error read_failed(struct remote_partition *rp, int rc, const struct err *err);

@@ -7,7 +7,7 @@
 #define SEARCH_BYTES ((size_t)64 * 1024)
 
 /* Moves search->offset past the records that the time index knows to be older. */
-static int search_skip_older(struct remote_partition *rp, const struct piece *piece,
+static int search_skip_older(struct remote_partition *rp, const struct remote_piece *piece,
 			     struct remote_search *search, struct err *err)
 {
 	struct slice index;
@@ -67,8 +67,9 @@ static int search_batch(struct compressor *codecs, struct batch b,
 }
 
 /* Looks at the next batches of the piece. 1: found. */
-static int search_step(struct remote_partition *rp, const struct partition *p, struct piece piece,
-		       struct remote_search *search, struct log_timestamp *out, struct err *err)
+static int search_step(struct remote_partition *rp, const struct partition *p,
+		       struct remote_piece piece, struct remote_search *search,
+		       struct log_timestamp *out, struct err *err)
 {
 	const struct read_options options = {
 		.bytes_max = SEARCH_BYTES, .whole_first_batch = true, .isolation = READ_LOG_END};
@@ -98,7 +99,7 @@ static int search_step(struct remote_partition *rp, const struct partition *p, s
 static int search_max_timestamp(const struct remote_partition *rp, const struct partition *p,
 				int64_t *out, struct err *err)
 {
-	struct piece piece = {.end_offset = log_start_offset(p->log)};
+	struct remote_piece piece = {.end_offset = log_start_offset(p->log)};
 
 	for (*out = 0; piece.end_offset < log_local_start_offset(p->log);) {
 		int rc = read_piece(rp, p, piece.end_offset, &piece, err);
@@ -114,7 +115,7 @@ static int search_max_timestamp(const struct remote_partition *rp, const struct 
 static int search_run(struct remote_partition *rp, const struct partition *p,
 		      struct remote_search *search, struct log_timestamp *out, struct err *err)
 {
-	struct piece piece = {0};
+	struct remote_piece piece = {0};
 	int rc = 0;
 
 	search->offset = MAX(search->offset, log_start_offset(p->log));

@@ -35,7 +35,7 @@ struct coverage {
 };
 
 struct backup {
-	struct job job;
+	struct backup_job job;
 	struct backup_writer writer;
 	struct backup_sink sink;
 	struct store previous; /* the last complete backup; empty if there is none */
@@ -123,7 +123,7 @@ const struct command cmd_backup = {
 static int backup_select_topics(struct backup *b, const struct metadata_response *metadata,
 				struct err *err)
 {
-	struct job *job = &b->job;
+	struct backup_job *job = &b->job;
 	struct str *names =
 		arena_array(&job->run->arena, (size_t)metadata->topics_count, sizeof(*names));
 	size_t count = 0, selected_count = 0;
@@ -168,7 +168,7 @@ static int backup_identify(struct backup *b, struct err *err)
  */
 static int backup_drop_hidden(struct backup *b, struct err *err)
 {
-	struct job *job = &b->job;
+	struct backup_job *job = &b->job;
 	const struct manifest *m = &b->writer.store.manifest;
 	struct hidden_topics hidden = {.arena = &job->run->arena};
 	struct err why = {0};
@@ -192,7 +192,7 @@ static int backup_drop_hidden(struct backup *b, struct err *err)
 
 static int backup_read_spec(struct backup *b, struct err *err)
 {
-	struct job *job = &b->job;
+	struct backup_job *job = &b->job;
 	const struct spec_query query = {.sections = job->sections & SPEC_ALL,
 					 .topic_pattern = job->topics.pattern,
 					 .ignored = job->topics.excluded,
@@ -409,7 +409,7 @@ static void backup_report_expired(const struct backup *b)
 
 static void backup_report(struct backup *b)
 {
-	struct job *job = &b->job;
+	struct backup_job *job = &b->job;
 	struct report_row *rows = arena_array(&job->run->arena, b->sink.topic_count, sizeof(*rows));
 	bool is_dry = job->args->dry_run;
 	int64_t copied_count = 0, topic_count = 0;
@@ -454,7 +454,7 @@ static struct str backup_select(void *ctx, struct str name, struct arena *arena 
 
 static void coverage_load(struct backup *b, const struct backup_run *run, struct coverage *c)
 {
-	struct job *job = &b->job;
+	struct backup_job *job = &b->job;
 	struct backup_state state;
 	struct err ignored = {0};
 
@@ -544,7 +544,7 @@ static int backup_commit(struct backup *b, struct err *err)
 
 static int backup_records(struct backup *b, struct err *err)
 {
-	struct job *job = &b->job;
+	struct backup_job *job = &b->job;
 	const struct manifest *m = &b->writer.store.manifest;
 	const struct backup_run *previous = manifest_last_run(&b->previous.manifest);
 	struct transfer_options options = job_transfer_options(job);
@@ -582,7 +582,7 @@ static int backup_records(struct backup *b, struct err *err)
 /* Applies the retention although the disk is full. The run is repeated if that has freed space. */
 static void backup_reclaim(struct backup *b)
 {
-	struct job *job = &b->job;
+	struct backup_job *job = &b->job;
 	const char *path = arena_printf(&job->run->arena, "%s/" STORE_MANIFEST, b->previous.dir);
 	struct err err = {0};
 	struct env_stat st;
@@ -610,7 +610,7 @@ static void backup_reclaim(struct backup *b)
 
 static int backup_cluster(struct backup *b, struct err *err)
 {
-	struct job *job = &b->job;
+	struct backup_job *job = &b->job;
 	int rc = backup_identify(b, err);
 
 	if (rc == 0)
@@ -647,7 +647,7 @@ static int backup_cluster(struct backup *b, struct err *err)
 
 static int backup_write(struct backup *b, struct err *err)
 {
-	struct job *job = &b->job;
+	struct backup_job *job = &b->job;
 	int rc;
 
 	if (!(job->sections & SPEC_TOPICS))

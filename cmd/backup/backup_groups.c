@@ -20,7 +20,7 @@ struct groups {
 };
 
 struct saving {
-	struct job *job;
+	struct backup_job *job;
 	const struct store *store;
 	const struct spec *spec;
 	struct groups saved;      /* by earlier runs */
@@ -104,7 +104,8 @@ static void groups_load_saved(struct saving *s)
 }
 
 /* Waits for the coordinators of these groups, which need not exist. */
-static int groups_probe(struct job *job, struct str *names, size_t name_count, struct err *err)
+static int groups_probe(struct backup_job *job, struct str *names, size_t name_count,
+			struct err *err)
 {
 	const struct group_query query = {.with_offsets = true};
 	struct group_view *views = arena_array(&job->run->arena, name_count, sizeof(*views));
@@ -209,7 +210,7 @@ static void gone_update(struct saving *s, struct groups current, int64_t retenti
 			    count > NAMES_SHOWN_MAX ? ", ..." : "");
 }
 
-int backup_groups_read(struct job *job, const struct store *store, const struct spec *spec,
+int backup_groups_read(struct backup_job *job, const struct store *store, const struct spec *spec,
 		       int64_t retention_ms, struct backup_state *state, struct err *err)
 {
 	struct saving s = {.job = job, .store = store, .spec = spec};

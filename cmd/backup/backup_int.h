@@ -27,7 +27,7 @@ struct job_args {
 	bool dry_run;
 };
 
-struct job {
+struct backup_job {
 	struct run *run;
 	const struct job_args *args;
 	const char *dir;
@@ -46,46 +46,47 @@ struct job {
 };
 
 /* Checks the command line. E_USAGE. Call job_finish() in any case. */
-MUST_USE int job_init(struct job *job, struct run *run, const struct job_args *args,
+MUST_USE int job_init(struct backup_job *job, struct run *run, const struct job_args *args,
 		      struct err *err);
 /* Prints `err` if `rc` is an error, frees the job, and returns the exit code. */
-int job_finish(struct job *job, int rc, const struct err *err);
+int job_finish(struct backup_job *job, int rc, const struct err *err);
 /* Reports, even with --quiet, a part of the request that is not done. Sets `is_partial`. */
-void job_warn(struct job *job, const char *fmt, ...) PRINTF_LIKE(2, 3);
-MUST_USE int job_connect(struct job *job, enum client_role role, struct err *err);
+void job_warn(struct backup_job *job, const char *fmt, ...) PRINTF_LIKE(2, 3);
+MUST_USE int job_connect(struct backup_job *job, enum client_role role, struct err *err);
 /* The --exclude name of the first of these sections. */
 const char *job_section_name(unsigned sections);
 /* Reads and verifies a run's files, into an empty `spec` and the job's arena. */
-MUST_USE int job_load_run(const struct job *job, const struct store *store,
+MUST_USE int job_load_run(const struct backup_job *job, const struct store *store,
 			  const struct backup_run *run, struct spec *spec,
 			  struct backup_state *state, struct err *err);
 /* Options for transfer_new() that print notes and progress; their `ctx` is the job. */
-struct transfer_options job_transfer_options(struct job *job);
+struct transfer_options job_transfer_options(struct backup_job *job);
 /* Runs the transfer to its end. From here on a signal lets it commit first: E_INTERRUPTED. */
-MUST_USE int job_transfer(struct job *job, const char *what, struct err *err);
+MUST_USE int job_transfer(struct backup_job *job, const char *what, struct err *err);
 
 /* "2026-08-01T12:00:00Z", with milliseconds if there are any. */
-const char *job_time_text(const struct job *job, int64_t time_ms);
+const char *job_time_text(const struct backup_job *job, int64_t time_ms);
 /* "1 topic", "2 topics" */
-const char *job_count_text(const struct job *job, int64_t count, const char *noun);
+const char *job_count_text(const struct backup_job *job, int64_t count, const char *noun);
 
 /* Resolves --topic against the topics of the manifest and these others. */
-void selection_resolve(struct job *job, const struct manifest *m, const struct str *others,
+void selection_resolve(struct backup_job *job, const struct manifest *m, const struct str *others,
 		       size_t count);
 /* `ctx` is the job. */
 bool selection_has(void *ctx, struct str name);
 /* Reports a selected topic as failed, and continues without it. */
-void selection_drop(struct job *job, struct str name, const struct err *why);
+void selection_drop(struct backup_job *job, struct str name, const struct err *why);
 /* Drops the topics that the principal may not back up, or restore into `targets` if that is not
  * NULL; but none if all are denied. Waits. */
-MUST_USE int selection_drop_denied(struct job *job, const struct str *names,
+MUST_USE int selection_drop_denied(struct backup_job *job, const struct str *names,
 				   const struct str *targets, size_t count, struct err *err);
 
 /* Fills `state` with the group offsets in the topics of `spec`. If a coordinator is unavailable, it
  * reports that and takes those of the store's earlier runs. Offsets that the cluster has lost are
  * kept apart for `retention_ms`; -1: a default. Waits. */
-MUST_USE int backup_groups_read(struct job *job, const struct store *store, const struct spec *spec,
-				int64_t retention_ms, struct backup_state *state, struct err *err);
+MUST_USE int backup_groups_read(struct backup_job *job, const struct store *store,
+				const struct spec *spec, int64_t retention_ms,
+				struct backup_state *state, struct err *err);
 
 /* One line of --json or row of the table. */
 struct report_row {
@@ -98,28 +99,31 @@ struct report_row {
 };
 
 /* The text format has the rows only if `is_listing`. */
-void report_topics(const struct job *job, const struct report_row *rows, size_t count,
+void report_topics(const struct backup_job *job, const struct report_row *rows, size_t count,
 		   bool is_listing);
 /* The JSON of a topic that has no row. */
-void report_failure(const struct job *job, struct str name, const struct err *why);
+void report_failure(const struct backup_job *job, struct str name, const struct err *why);
 /* Warns of the items of --topic that match nothing. */
-void report_unmatched(struct job *job);
+void report_unmatched(struct backup_job *job);
 /* Warns of the transfer's topics that have failed or are held back by a transaction. */
-void report_outcomes(struct job *job);
-void report_expired(const struct job *job, const struct backup_topic *t, int64_t record_count);
-void report_stale_groups(struct job *job, const struct err *why);
-void report_group(const struct job *job, const struct transfer_group *group, const char *status);
+void report_outcomes(struct backup_job *job);
+void report_expired(const struct backup_job *job, const struct backup_topic *t,
+		    int64_t record_count);
+void report_stale_groups(struct backup_job *job, const struct err *why);
+void report_group(const struct backup_job *job, const struct transfer_group *group,
+		  const char *status);
 
 /* Verifies the segments of the rows' topics and reports each damaged one. Sets the status of their
  * rows to "damaged", and returns the number of files. */
-size_t verify_segments(struct job *job, const struct store *store, struct report_row *rows,
+size_t verify_segments(struct backup_job *job, const struct store *store, struct report_row *rows,
 		       size_t count);
 /* Warns that the topic may lack tombstones. */
-void verify_note_lateness(const struct job *job, const struct backup_topic *t, int64_t late_ms);
+void verify_note_lateness(const struct backup_job *job, const struct backup_topic *t,
+			  int64_t late_ms);
 /* Warns of an unfinished run and of records that the topics lack. */
-void verify_note_gaps(struct job *job, const struct store *store, const struct report_row *rows,
-		      size_t count);
+void verify_note_gaps(struct backup_job *job, const struct store *store,
+		      const struct report_row *rows, size_t count);
 /* `kavka backup --verify`. */
-MUST_USE int verify_backup(struct job *job, struct err *err);
+MUST_USE int verify_backup(struct backup_job *job, struct err *err);
 
 #endif

@@ -18,7 +18,7 @@ static const struct {
 	{"brokers", SPEC_BROKERS}, {"groups", JOB_GROUPS},
 };
 
-static int job_exclude(struct job *job, const char *list, struct err *err)
+static int job_exclude(struct backup_job *job, const char *list, struct err *err)
 {
 	char *rest = arena_strdup(&job->run->arena, list), *name;
 
@@ -48,11 +48,11 @@ const char *job_section_name(unsigned sections)
 	return job_sections[i].name;
 }
 
-int job_init(struct job *job, struct run *run, const struct job_args *args, struct err *err)
+int job_init(struct backup_job *job, struct run *run, const struct job_args *args, struct err *err)
 {
 	int rc;
 
-	*job = (struct job){.run = run, .args = args, .sections = SPEC_ALL | JOB_GROUPS};
+	*job = (struct backup_job){.run = run, .args = args, .sections = SPEC_ALL | JOB_GROUPS};
 	map_init(&job->dropped);
 	if (run->word_count != 1 || !*run->words[0])
 		return err_set(err, E_USAGE, "exactly one directory is required: %s DIR",
@@ -71,7 +71,7 @@ int job_init(struct job *job, struct run *run, const struct job_args *args, stru
 }
 
 /* If all topics have failed, `err` has the failure of only one. */
-static void job_report_other_failures(const struct job *job, const struct err *err)
+static void job_report_other_failures(const struct backup_job *job, const struct err *err)
 {
 	struct transfer_topic *const *topics;
 	size_t count = transfer_topics(job->transfer, &topics);
@@ -82,7 +82,7 @@ static void job_report_other_failures(const struct job *job, const struct err *e
 			print_error("%s: %s\n", job->run->name, err_message(topics[i]->failure));
 }
 
-int job_finish(struct job *job, int rc, const struct err *err)
+int job_finish(struct backup_job *job, int rc, const struct err *err)
 {
 	struct err cause = {0};
 	int code = EXIT_OK;
@@ -111,7 +111,7 @@ int job_finish(struct job *job, int rc, const struct err *err)
 	return signals_exit_code(&job->signals, job->is_partial ? EXIT_PARTIAL : code);
 }
 
-void job_warn(struct job *job, const char *fmt, ...)
+void job_warn(struct backup_job *job, const char *fmt, ...)
 {
 	char text[2 * ERR_TEXT_MAX];
 	va_list args;
@@ -123,7 +123,7 @@ void job_warn(struct job *job, const char *fmt, ...)
 	job->is_partial = true;
 }
 
-int job_connect(struct job *job, enum client_role role, struct err *err)
+int job_connect(struct backup_job *job, enum client_role role, struct err *err)
 {
 	struct client_config *config = connect_config(&job->args->cluster, role, err);
 	const char *name = arena_printf(&job->run->arena, "kavka-%s", job->run->command->name);
@@ -131,8 +131,9 @@ int job_connect(struct job *job, enum client_role role, struct err *err)
 	return config ? connect_open(&job->connection, config, name, err) : err->code;
 }
 
-int job_load_run(const struct job *job, const struct store *store, const struct backup_run *run,
-		 struct spec *spec, struct backup_state *state, struct err *err)
+int job_load_run(const struct backup_job *job, const struct store *store,
+		 const struct backup_run *run, struct spec *spec, struct backup_state *state,
+		 struct err *err)
 {
 	struct arena *arena = &job->run->arena;
 	char *path = store_run_path(store, run->number, BACKUP_CLUSTER);
@@ -153,7 +154,7 @@ int job_load_run(const struct job *job, const struct store *store, const struct 
 
 static void job_note(void *ctx, const char *text)
 {
-	struct job *job = ctx;
+	struct backup_job *job = ctx;
 
 	progress_hide(&job->progress);
 	output_note(job->run, "%s", text);
@@ -161,7 +162,7 @@ static void job_note(void *ctx, const char *text)
 
 static void job_pass_warning(void *ctx, const char *text)
 {
-	struct job *job = ctx;
+	struct backup_job *job = ctx;
 
 	progress_hide(&job->progress);
 	output_warn(job->run, "%s", text);
@@ -169,7 +170,7 @@ static void job_pass_warning(void *ctx, const char *text)
 
 static void job_progress(void *ctx, const struct transfer_totals *totals)
 {
-	struct job *job = ctx;
+	struct backup_job *job = ctx;
 
 	job->progress.total = totals->total_offsets;
 	job->progress.bytes = totals->byte_count;
@@ -179,12 +180,12 @@ static void job_progress(void *ctx, const struct transfer_totals *totals)
 /* The other topics continue, and report_outcomes() names this one. */
 static void job_failed(void *ctx, const struct transfer_topic *topic UNUSED)
 {
-	struct job *job = ctx;
+	struct backup_job *job = ctx;
 
 	job->is_partial = true;
 }
 
-struct transfer_options job_transfer_options(struct job *job)
+struct transfer_options job_transfer_options(struct backup_job *job)
 {
 	return (struct transfer_options){
 		.commit_ms = job->args->commit_ms,
@@ -200,13 +201,13 @@ struct transfer_options job_transfer_options(struct job *job)
 /* A signal must not interrupt a commit. */
 static enum signals_reaction job_signalled(void *ctx, int number UNUSED)
 {
-	struct job *job = ctx;
+	struct backup_job *job = ctx;
 
 	transfer_stop(job->transfer);
 	return SIGNALS_DRAIN;
 }
 
-int job_transfer(struct job *job, const char *what, struct err *err)
+int job_transfer(struct backup_job *job, const char *what, struct err *err)
 {
 	int rc;
 
@@ -224,7 +225,7 @@ int job_transfer(struct job *job, const char *what, struct err *err)
 
 /* ---- Text ------------------------------------------------------------------------------------ */
 
-const char *job_time_text(const struct job *job, int64_t time_ms)
+const char *job_time_text(const struct backup_job *job, int64_t time_ms)
 {
 	struct arena *arena = &job->run->arena;
 	time_t seconds = time_ms / 1000;
@@ -237,7 +238,7 @@ const char *job_time_text(const struct job *job, int64_t time_ms)
 			      : arena_printf(arena, "%sZ", text);
 }
 
-const char *job_count_text(const struct job *job, int64_t count, const char *noun)
+const char *job_count_text(const struct backup_job *job, int64_t count, const char *noun)
 {
 	return arena_printf(&job->run->arena, "%" PRId64 " %s%s", count, noun,
 			    count == 1 ? "" : "s");

@@ -14,7 +14,7 @@ static int64_t held_count(const struct transfer_topic *topic)
 	return count;
 }
 
-static void report_json_outcome(struct json_out *j, const struct job *job,
+static void report_json_outcome(struct json_out *j, const struct backup_job *job,
 				const struct report_row *row)
 {
 	const struct transfer_part *part = transfer_find(job->transfer, row->topic->name, 0);
@@ -32,7 +32,7 @@ static void report_json_outcome(struct json_out *j, const struct job *job,
 		json_out_text(j, "error", err_message(part->topic->failure));
 }
 
-static void report_json(const struct job *job, const struct report_row *row)
+static void report_json(const struct backup_job *job, const struct report_row *row)
 {
 	struct backup_totals totals = manifest_count_topic(row->topic);
 	struct json_out j = {0};
@@ -60,7 +60,7 @@ static void report_json(const struct job *job, const struct report_row *row)
 	print_byte('\n');
 }
 
-static void report_table(const struct job *job, const struct report_row *rows, size_t count)
+static void report_table(const struct backup_job *job, const struct report_row *rows, size_t count)
 {
 	const char *titles[] = {"TOPIC",
 				">GENERATION",
@@ -86,7 +86,7 @@ static void report_table(const struct job *job, const struct report_row *rows, s
 	grid_print(&g);
 }
 
-void report_topics(const struct job *job, const struct report_row *rows, size_t count,
+void report_topics(const struct backup_job *job, const struct report_row *rows, size_t count,
 		   bool is_listing)
 {
 	if (job->format == OUTPUT_JSON) {
@@ -98,7 +98,7 @@ void report_topics(const struct job *job, const struct report_row *rows, size_t 
 	}
 }
 
-void report_failure(const struct job *job, struct str name, const struct err *why)
+void report_failure(const struct backup_job *job, struct str name, const struct err *why)
 {
 	struct json_out j = {0};
 
@@ -114,7 +114,7 @@ void report_failure(const struct job *job, struct str name, const struct err *wh
 	print_byte('\n');
 }
 
-void report_unmatched(struct job *job)
+void report_unmatched(struct backup_job *job)
 {
 	for (size_t i = 0; i < job->topics.unmatched_count; i++) {
 		struct json_out j = {0};
@@ -130,7 +130,7 @@ void report_unmatched(struct job *job)
 	}
 }
 
-void report_outcomes(struct job *job)
+void report_outcomes(struct backup_job *job)
 {
 	struct transfer_topic *const *topics;
 	size_t count = transfer_topics(job->transfer, &topics);
@@ -147,7 +147,8 @@ void report_outcomes(struct job *job)
 	}
 }
 
-void report_expired(const struct job *job, const struct backup_topic *t, int64_t record_count)
+void report_expired(const struct backup_job *job, const struct backup_topic *t,
+		    int64_t record_count)
 {
 	struct json_out j = {0};
 
@@ -162,7 +163,7 @@ void report_expired(const struct job *job, const struct backup_topic *t, int64_t
 	print_byte('\n');
 }
 
-void report_stale_groups(struct job *job, const struct err *why)
+void report_stale_groups(struct backup_job *job, const struct err *why)
 {
 	struct json_out j = {0};
 
@@ -177,7 +178,8 @@ void report_stale_groups(struct job *job, const struct err *why)
 	print_byte('\n');
 }
 
-void report_group(const struct job *job, const struct transfer_group *group, const char *status)
+void report_group(const struct backup_job *job, const struct transfer_group *group,
+		  const char *status)
 {
 	struct json_out j = {0};
 

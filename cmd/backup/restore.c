@@ -146,7 +146,7 @@ static int restore_check_rights(struct restore *r, struct err *err)
 
 static struct transfer_options restore_transfer_options(struct restore *r)
 {
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 	struct transfer_options options = job_transfer_options(job);
 
 	options.reader = &r->source.ops;
@@ -190,7 +190,7 @@ static void restore_drop_refused(struct restore *r)
 
 static int restore_plan_records(struct restore *r, struct err *err)
 {
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 	const struct transfer_options options = restore_transfer_options(r);
 	int rc;
 
@@ -262,7 +262,7 @@ static int restore_spec(struct restore *r, const struct spec *spec, enum spec_st
 			struct err *err)
 {
 	const struct spec_plan_options options = {.adapts = true};
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 	struct spec_plan plan;
 	int rc;
 
@@ -301,7 +301,7 @@ static int restore_other_specs(struct restore *r, enum spec_step step, struct er
 }
 
 /* Gives a run's notes about new topics. The first plan was made before their configs were known. */
-static int restore_validate(struct job *job, struct err *err)
+static int restore_validate(struct backup_job *job, struct err *err)
 {
 	int rc = transfer_plan(job->transfer, err);
 
@@ -370,7 +370,7 @@ static int restore_plan(struct restore *r, enum spec_step step, struct err *err)
 
 static int restore_check_users(struct restore *r, struct err *err)
 {
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 	bool is_whole = !job->args->topic && !r->args->as;
 	const char *warning;
 	int rc;
@@ -386,7 +386,7 @@ static int restore_check_users(struct restore *r, struct err *err)
 
 static int restore_check(struct restore *r, struct err *err)
 {
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 	enum spec_step step = job->args->dry_run ? STEP_SHOW : STEP_CHECK;
 	int rc = restore_drop_denied(r, err);
 
@@ -417,7 +417,7 @@ static int64_t restore_report_groups(struct restore *r)
 		[TRANSFER_GROUP_MOVED] = "restored",      [TRANSFER_GROUP_AHEAD] = "ahead",
 		[TRANSFER_GROUP_ACTIVE] = "active",
 	};
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 	int64_t count = 0;
 
 	for (const struct transfer_group *g = r->groups; g < r->groups + r->group_count; g++) {
@@ -475,7 +475,7 @@ static void restore_report_grants(const struct restore *r)
 
 static void restore_report(struct restore *r)
 {
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 	bool is_dry = job->args->dry_run;
 	int64_t record_count = 0;
 
@@ -526,7 +526,7 @@ static void restore_skip_failed_configs(struct restore *r)
 /* Records may expire from the backup between two restores. Each loss is reported once. */
 static int restore_report_losses(struct restore *r, struct err *err)
 {
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 	struct transfer_topic *const *topics;
 	size_t count = transfer_topics(job->transfer, &topics);
 	bool has_losses = false;
@@ -585,7 +585,7 @@ static int restore_write(struct restore *r, struct err *err)
 
 static int restore_records(struct restore *r, struct err *err)
 {
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 	int rc = restore_check(r, err);
 
 	if (rc == 0 && !job->args->dry_run)
@@ -608,7 +608,7 @@ static int restore_records(struct restore *r, struct err *err)
 
 static int restore_offsets(struct restore *r, struct err *err)
 {
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 	int rc = restore_read_runs(r, err);
 
 	if (rc < 0)
@@ -643,7 +643,7 @@ static int restore_offsets(struct restore *r, struct err *err)
 
 static int restore_store(struct restore *r, struct err *err)
 {
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 	int rc = restore_select(r, err);
 
 	if (rc < 0)
@@ -686,7 +686,7 @@ static int restore_parse_until(struct restore *r, struct err *err)
 static int restore_parse_options(struct restore *r, struct err *err)
 {
 	const struct restore_args *args = r->args;
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 	int rc = opt_conflict(job->run, "offsets-only", "append exclude cluster-wide", err);
 
 	if (rc == 0)

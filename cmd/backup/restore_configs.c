@@ -84,7 +84,7 @@ static void configs_merge(const struct configuring *c, struct topic_configs *wan
 /* A topic that needs more replicas than there are brokers would refuse every record. */
 static bool min_isr_fits(const struct configuring *c, const char *owner, struct str value)
 {
-	const struct job *job = &c->restore->job;
+	const struct backup_job *job = &c->restore->job;
 
 	if (strtoll(str_dup(c->arena, value).data, NULL, 10) <= c->broker_count)
 		return true;
@@ -115,7 +115,7 @@ static void configs_fit_replicas(struct topic_configs *wanted, int16_t replicati
 static void configs_lift(const struct configuring *c, const struct report_row *row,
 			 struct topic_configs *wanted, const char *name, int64_t needed)
 {
-	const struct job *job = &c->restore->job;
+	const struct backup_job *job = &c->restore->job;
 	int64_t limit = topic_configs_limit(wanted, name);
 
 	if (needed <= limit || !topic_configs_has_policy(wanted, "delete"))
@@ -340,7 +340,7 @@ static int configs_check_conflict(const struct configuring *c, const struct repo
 /* Drops a topic because of `err`. For the last one, that is the error of the job. */
 static int refuse_topic(const struct configuring *c, const struct report_row *row, struct err *err)
 {
-	struct job *job = &c->restore->job;
+	struct backup_job *job = &c->restore->job;
 
 	if (job->dropped.count == c->dropped_count_max)
 		return err->code;

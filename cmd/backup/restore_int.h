@@ -17,7 +17,7 @@ struct restore_args {
 };
 
 struct restore {
-	struct job job;
+	struct backup_job job;
 	const struct restore_args *args;
 	int64_t until_ms; /* exclusive; INT64_MAX: none */
 	struct str state_topic;

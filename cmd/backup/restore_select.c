@@ -19,7 +19,7 @@ struct str restore_target_name(void *ctx, struct str name, struct arena *arena)
 
 int restore_select(struct restore *r, struct err *err)
 {
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 	const struct source_query query = {.selects = selection_has,
 					   .ctx = job,
 					   .with_deleted = job->args->topic != NULL,
@@ -147,7 +147,7 @@ int restore_find_originals(struct restore *r, struct err *err)
 void restore_note_generations(struct restore *r, struct report_row *row)
 {
 	const struct backup_topic *older = manifest_topic_before(row->topic);
-	struct job *job = &r->job;
+	struct backup_job *job = &r->job;
 
 	while (older && manifest_count_topic(older).record_count == 0)
 		older = manifest_topic_before(older);

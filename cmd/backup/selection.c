@@ -6,7 +6,7 @@
 
 bool selection_has(void *ctx, struct str name)
 {
-	const struct job *job = ctx;
+	const struct backup_job *job = ctx;
 
 	if (!job->args->topic && filter_is_remote_metadata(name))
 		return false;
@@ -14,7 +14,7 @@ bool selection_has(void *ctx, struct str name)
 	       !map_get(&job->dropped, name.data, name.len);
 }
 
-void selection_resolve(struct job *job, const struct manifest *m, const struct str *others,
+void selection_resolve(struct backup_job *job, const struct manifest *m, const struct str *others,
 		       size_t count)
 {
 	struct str *names = arena_array(&job->run->arena, count + m->topic_count, sizeof(*names));
@@ -31,7 +31,7 @@ void selection_resolve(struct job *job, const struct manifest *m, const struct s
 		print_error("%s: %s\n", job->run->name, warning);
 }
 
-void selection_drop(struct job *job, struct str name, const struct err *why)
+void selection_drop(struct backup_job *job, struct str name, const struct err *why)
 {
 	struct arena *arena = &job->run->arena;
 
@@ -42,7 +42,7 @@ void selection_drop(struct job *job, struct str name, const struct err *why)
 }
 
 struct access {
-	struct job *job;
+	struct backup_job *job;
 	const struct str *names;
 	bool writes;
 	struct err **denials; /* for each name; NULL: none */
@@ -78,8 +78,8 @@ static int access_check(struct access *a, size_t first, size_t count, struct err
 	return 0;
 }
 
-int selection_drop_denied(struct job *job, const struct str *names, const struct str *targets,
-			  size_t count, struct err *err)
+int selection_drop_denied(struct backup_job *job, const struct str *names,
+			  const struct str *targets, size_t count, struct err *err)
 {
 	struct access a = {
 		.job = job,

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 struct verifying {
-	struct job *job;
+	struct backup_job *job;
 	int64_t done_bytes;
 };
 
@@ -49,7 +49,7 @@ static size_t verify_partition(struct verifying *v, const struct store *store,
 	return damaged_count;
 }
 
-size_t verify_segments(struct job *job, const struct store *store, struct report_row *rows,
+size_t verify_segments(struct backup_job *job, const struct store *store, struct report_row *rows,
 		       size_t count)
 {
 	struct verifying v = {.job = job};
@@ -74,7 +74,8 @@ size_t verify_segments(struct job *job, const struct store *store, struct report
 	return damaged_count;
 }
 
-void verify_note_lateness(const struct job *job, const struct backup_topic *t, int64_t late_ms)
+void verify_note_lateness(const struct backup_job *job, const struct backup_topic *t,
+			  int64_t late_ms)
 {
 	print_error("%s: %s: the time between two backups exceeded delete.retention.ms by %s, so "
 		    "tombstones may be missing and a restore may bring deleted keys back\n",
@@ -82,8 +83,8 @@ void verify_note_lateness(const struct job *job, const struct backup_topic *t, i
 		    job_count_text(job, (late_ms + 999) / 1000, "second"));
 }
 
-void verify_note_gaps(struct job *job, const struct store *store, const struct report_row *rows,
-		      size_t count)
+void verify_note_gaps(struct backup_job *job, const struct store *store,
+		      const struct report_row *rows, size_t count)
 {
 	if (store->is_unfinished)
 		print_error(
@@ -108,7 +109,7 @@ void verify_note_gaps(struct job *job, const struct store *store, const struct r
 	}
 }
 
-static size_t verify_metadata(const struct job *job, const struct store *store)
+static size_t verify_metadata(const struct backup_job *job, const struct store *store)
 {
 	size_t damaged_count = 0;
 	struct err err = {0};
@@ -147,7 +148,7 @@ static int row_order(const void *a, const void *b)
 	return order ? order : (x->generation > y->generation) - (x->generation < y->generation);
 }
 
-static int verify_store(struct job *job, const struct store *store, struct err *err)
+static int verify_store(struct backup_job *job, const struct store *store, struct err *err)
 {
 	const struct manifest *m = &store->manifest;
 	struct report_row *rows = arena_array(&job->run->arena, m->topic_count, sizeof(*rows));
@@ -183,7 +184,7 @@ static int verify_store(struct job *job, const struct store *store, struct err *
 	return 0;
 }
 
-int verify_backup(struct job *job, struct err *err)
+int verify_backup(struct backup_job *job, struct err *err)
 {
 	struct store store;
 	int rc = store_open(&store, &job->env, job->dir, err);

@@ -111,7 +111,7 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct b
 		       const struct record *r, struct err *err)
 {
 	const bool to_origin = c->options.to_origin;
-	struct replay replay;
+	struct origin_replay replay;
 	const struct record_view view = {.topic = part->topic->name,
 					 .partition = part->index,
 					 .is_log_append_time = batch_is_log_append_time(batch),

@@ -388,7 +388,7 @@ void outcome_abort(struct copying *c, const struct err *why);
 
 /* origin.c */
 /* A dead letter on its way back. Borrows from it, and is valid until the next origin_read(). */
-struct replay {
+struct origin_replay {
 	struct record record; /* the letter, with the key and value of `original` */
 	bool has_origin;
 	struct dead_letter letter;
@@ -402,14 +402,14 @@ void origin_fini(struct copying *c);
 /* Replaces the steps of plan_make() that concern targets. */
 MUST_USE int origin_plan(struct copying *c, struct err *err);
 MUST_USE int origin_read(struct copying *c, struct copy_part *part, const struct record *r,
-			 struct replay *out, struct err *err);
+			 struct origin_replay *out, struct err *err);
 /* 0, an error, or 1: the letter has no route, which has ended its partition. */
-MUST_USE int origin_route(struct copying *c, struct copy_part *part, struct replay *replay,
+MUST_USE int origin_route(struct copying *c, struct copy_part *part, struct origin_replay *replay,
 			  struct err *err);
 /* Called for a letter that the selector has rejected. */
 void origin_note_excluded(struct copying *c);
 /* Sends the key and value of `result`, the selector's output for replay->record. */
-MUST_USE int origin_send(struct copying *c, const struct replay *replay,
+MUST_USE int origin_send(struct copying *c, const struct origin_replay *replay,
 			 const struct record *result, struct err *err);
 /* The routes' part of checkpoint_finish(), and of finding that an unknown commit has succeeded. */
 void origin_finish(struct copying *c, enum commit_outcome outcome);

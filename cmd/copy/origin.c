@@ -314,12 +314,12 @@ static bool original_matches(const struct record *original, const struct record 
 }
 
 int origin_read(struct copying *c, struct copy_part *part, const struct record *r,
-		struct replay *out, struct err *err)
+		struct origin_replay *out, struct err *err)
 {
 	const struct dead_letter *l = &out->letter;
 	const struct record *original;
 
-	*out = (struct replay){.record = *r};
+	*out = (struct origin_replay){.record = *r};
 	out->has_origin = dead_letter_parse(&out->letter, r);
 	if (!out->has_origin || !origin_is_allowed(c, part->topic, l->topic, NULL))
 		return 0;
@@ -353,8 +353,9 @@ int origin_read(struct copying *c, struct copy_part *part, const struct record *
 /* ---- Routing --------------------------------------------------------------------------------- */
 
 /* 1: *out is the origin. 0: the letter cannot go there, and `why` has the reason. Or an error. */
-static int origin_find(struct copying *c, const struct copy_topic *t, const struct replay *replay,
-		       struct copy_target **out, struct err *why)
+static int origin_find(struct copying *c, const struct copy_topic *t,
+		       const struct origin_replay *replay, struct copy_target **out,
+		       struct err *why)
 {
 	const struct dead_letter *l = &replay->letter;
 	int rc;
@@ -377,7 +378,8 @@ static int origin_find(struct copying *c, const struct copy_topic *t, const stru
 	return 1;
 }
 
-int origin_route(struct copying *c, struct copy_part *part, struct replay *replay, struct err *err)
+int origin_route(struct copying *c, struct copy_part *part, struct origin_replay *replay,
+		 struct err *err)
 {
 	struct copy_topic *t = part->topic;
 	struct copy_target *target = NULL;
@@ -414,7 +416,7 @@ void origin_note_excluded(struct copying *c)
 		     c->group.data);
 }
 
-static size_t replay_headers(struct copying *c, const struct replay *replay)
+static size_t replay_headers(struct copying *c, const struct origin_replay *replay)
 {
 	const struct record *r = replay->original ? replay->original : &replay->record;
 	const uint8_t *pos = NULL;
@@ -431,7 +433,7 @@ static size_t replay_headers(struct copying *c, const struct replay *replay)
 	return count;
 }
 
-int origin_send(struct copying *c, const struct replay *replay, const struct record *result,
+int origin_send(struct copying *c, const struct origin_replay *replay, const struct record *result,
 		struct err *err)
 {
 	const struct copy_target *target = replay->route->target;

@@ -197,8 +197,8 @@ static int run_environment(const struct lab *lab, struct props *env, struct err 
 	return rc;
 }
 
-static int run_command(struct run *run, const struct props *env, pid_t parent, struct outcome *out,
-		       struct err *err)
+static int run_command(struct run *run, const struct props *env, pid_t parent,
+		       struct child_exit *out, struct err *err)
 {
 	struct arena *arena = &run->arena;
 	const char **argv = arena_array(arena, run->word_count + 1, sizeof(*argv));
@@ -244,7 +244,7 @@ static bool run_has_ready_file(void)
 
 /* Without a command. */
 static int run_serve(const struct run *run, const struct lab *lab, const struct props *env,
-		     pid_t parent, struct outcome *out, struct err *err)
+		     pid_t parent, struct child_exit *out, struct err *err)
 {
 	bool has_ready_file = run_has_ready_file();
 
@@ -272,7 +272,7 @@ static int run_run(struct run *run, void *data)
 	struct lab_topics topics;
 	pid_t parent = getppid();
 	struct subprocess agent = {0};
-	struct outcome outcome = {0};
+	struct child_exit outcome = {0};
 	struct props env;
 	struct out report;
 	struct lab lab;

@@ -73,7 +73,7 @@ static int supervise_dequeue(void)
 	return 0;
 }
 
-static void supervise_wait(pid_t command, pid_t parent, struct outcome *out)
+static void supervise_wait(pid_t command, pid_t parent, struct child_exit *out)
 {
 	struct pollfd queue = {.fd = signal_queue[0], .events = POLLIN};
 	int64_t kill_at_ms = INT64_MAX;
@@ -99,7 +99,7 @@ static void supervise_wait(pid_t command, pid_t parent, struct outcome *out)
 }
 
 int supervise_command(const char *const *argv, const char *const *env, pid_t parent,
-		      struct outcome *out, struct err *err)
+		      struct child_exit *out, struct err *err)
 {
 	const struct subprocess_options options = {
 		.path = argv[0],
@@ -151,7 +151,7 @@ bool supervise_has_no_input(void)
 	return !supervise_input_has_writer() && !is_background_job;
 }
 
-void supervise_input(pid_t parent, struct outcome *out)
+void supervise_input(pid_t parent, struct child_exit *out)
 {
 	bool has_writer = supervise_input_has_writer();
 

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-struct outcome {
+struct child_exit {
 	int status;        /* as a shell reports it: 128 + signal, 127 if not found */
 	int signal_number; /* that caused the end; 0: none */
 	bool has_no_input; /* supervise_input() had nothing to wait for */
@@ -22,13 +22,13 @@ MUST_USE int supervise_catch_signals(struct err *err);
  * five seconds later. If we are killed, so is it. `env` is that of subprocess_options.
  * -errno if it cannot be started; `out` is set then too. */
 MUST_USE int supervise_command(const char *const *argv, const char *const *env, pid_t parent,
-			       struct outcome *out, struct err *err);
+			       struct child_exit *out, struct err *err);
 
 /* Whether the caller has chosen a file or /dev/null as standard input. A background job has not. */
 bool supervise_has_no_input(void);
 
 /* Discards standard input until it ends, `parent` exits or a signal arrives. A terminal is read
  * only while we are its foreground job. A file or /dev/null never ends. */
-void supervise_input(pid_t parent, struct outcome *out);
+void supervise_input(pid_t parent, struct child_exit *out);
 
 #endif

@@ -47,7 +47,7 @@ static int64_t power_of_ten(int64_t exponent)
 /* ---- Arguments ---------------------------------------------------------------------------- */
 
 /* These leave *out as it is if the argument was not given. */
-static int piece_integer(const struct piece *p, size_t index, int64_t min, int64_t max,
+static int piece_integer(const struct template_piece *p, size_t index, int64_t min, int64_t max,
 			 int64_t *out, struct err *err)
 {
 	const char *word = index < p->word_count ? p->words[index] : NULL;
@@ -65,7 +65,7 @@ static int piece_integer(const struct piece *p, size_t index, int64_t min, int64
 	return 0;
 }
 
-static int piece_form(struct piece *p, size_t index, struct err *err)
+static int piece_form(struct template_piece *p, size_t index, struct err *err)
 {
 	static const char *const names[] = {
 		[TIME_ISO] = "iso", [TIME_DATE] = "date", [TIME_MS] = "ms", [TIME_S] = "s"};
@@ -80,7 +80,7 @@ static int piece_form(struct piece *p, size_t index, struct err *err)
 	return err_set(err, E_USAGE, "the forms of a time are iso, date, ms and s");
 }
 
-static int piece_scaled(const struct piece *p, size_t index, int64_t *out, struct err *err)
+static int piece_scaled(const struct template_piece *p, size_t index, int64_t *out, struct err *err)
 {
 	const char *word = p->words[index];
 	char *end;
@@ -107,7 +107,7 @@ static int piece_time(const char *word, int64_t now_ms, int64_t *out, struct err
 	return rc;
 }
 
-static int piece_arguments(struct piece *p, int64_t now_ms, struct err *err)
+static int piece_arguments(struct template_piece *p, int64_t now_ms, struct err *err)
 {
 	int rc = 0;
 
@@ -146,15 +146,16 @@ static int piece_arguments(struct piece *p, int64_t now_ms, struct err *err)
 
 /* ---- Parsing ------------------------------------------------------------------------------ */
 
-struct piece *generator_add(struct generator *g)
+struct template_piece *generator_add(struct generator *g)
 {
 	g->pieces = grow_array(g->pieces, g->piece_count, &g->piece_cap, sizeof(*g->pieces));
-	g->pieces[g->piece_count] = (struct piece){0};
+	g->pieces[g->piece_count] = (struct template_piece){0};
 	return &g->pieces[g->piece_count++];
 }
 
 /* Reads the words from *pos to the closing braces, and moves *pos past these. */
-static int generator_words(struct generator *g, struct piece *p, const char **pos, struct err *err)
+static int generator_words(struct generator *g, struct template_piece *p, const char **pos,
+			   struct err *err)
 {
 	const char *at = *pos, **words = NULL;
 	size_t cap = 0;
@@ -188,7 +189,7 @@ static int generator_words(struct generator *g, struct piece *p, const char **po
 static int generator_placeholder(struct generator *g, const char **pos, int64_t now_ms,
 				 struct err *err)
 {
-	struct piece *p = generator_add(g);
+	struct template_piece *p = generator_add(g);
 	struct near near;
 	int rc = generator_words(g, p, pos, err);
 
@@ -228,7 +229,7 @@ struct generator *generator_new(const char *template, uint64_t seed, int64_t now
 	rng_init(&g->rng, seed);
 	for (const char *pos = template;;) {
 		const char *open = strstr(pos, "{{");
-		struct piece *literal = generator_add(g);
+		struct template_piece *literal = generator_add(g);
 
 		/* Of a run of braces, the last two open the placeholder. */
 		while (open && open[2] == '{')
@@ -275,7 +276,7 @@ size_t generator_below(struct generator *g, size_t bound)
 }
 
 /* From min to max, both included. */
-static int64_t generator_between(struct generator *g, const struct piece *p)
+static int64_t generator_between(struct generator *g, const struct template_piece *p)
 {
 	uint64_t count = (uint64_t)p->max - (uint64_t)p->min + 1;
 
@@ -291,7 +292,7 @@ static int64_t generator_between(struct generator *g, const struct piece *p)
 }
 
 /* Wraps around at 2^63. */
-static int64_t piece_advance(struct piece *p)
+static int64_t piece_advance(struct template_piece *p)
 {
 	int64_t value = p->next;
 
@@ -299,7 +300,7 @@ static int64_t piece_advance(struct piece *p)
 	return value;
 }
 
-static void generator_float(struct generator *g, const struct piece *p)
+static void generator_float(struct generator *g, const struct template_piece *p)
 {
 	int64_t scaled = generator_between(g, p), unit = power_of_ten(p->decimals);
 
@@ -307,7 +308,7 @@ static void generator_float(struct generator *g, const struct piece *p)
 		   (int)p->decimals, llabs(scaled % unit));
 }
 
-static void generator_letters(struct generator *g, const struct piece *p)
+static void generator_letters(struct generator *g, const struct template_piece *p)
 {
 	for (int64_t left = generator_between(g, p); left > 0; left--)
 		out_byte(&g->text, (uint8_t)('a' + rng_below(&g->rng, 26)));
@@ -323,7 +324,7 @@ static void generator_uuid(struct generator *g)
 		   low & 0xffffffffffff);
 }
 
-static void generator_time(struct generator *g, const struct piece *p, int64_t ms)
+static void generator_time(struct generator *g, const struct template_piece *p, int64_t ms)
 {
 	int fraction = (int)((ms % 1000 + 1000) % 1000);
 	time_t seconds = ms / 1000 - (ms % 1000 < 0);
@@ -340,7 +341,7 @@ static void generator_time(struct generator *g, const struct piece *p, int64_t m
 			   fraction);
 }
 
-void generator_piece(struct generator *g, struct piece *p)
+void generator_piece(struct generator *g, struct template_piece *p)
 {
 	struct out *text = &g->text;
 

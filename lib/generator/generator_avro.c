@@ -41,7 +41,7 @@ static void generator_iteration(struct generator *g, struct iteration *iteration
 }
 
 /* The product and the sum are separate statements so that they are not fused. */
-static double generator_real(struct generator *g, const struct piece *p)
+static double generator_real(struct generator *g, const struct template_piece *p)
 {
 	double fraction, real;
 
@@ -60,12 +60,12 @@ static double generator_real(struct generator *g, const struct piece *p)
 	return isfinite(real) ? real : p->low * (1 - fraction) + p->high * fraction;
 }
 
-static size_t generator_length(struct generator *g, const struct piece *p)
+static size_t generator_length(struct generator *g, const struct template_piece *p)
 {
 	return (size_t)p->min + generator_below(g, (size_t)(p->max - p->min + 1));
 }
 
-static void generator_bytes(struct generator *g, const struct piece *p)
+static void generator_bytes(struct generator *g, const struct template_piece *p)
 {
 	size_t len = p->fixed_len > 0 ? p->fixed_len : generator_length(g, p);
 	uint32_t word = 0;
@@ -76,7 +76,7 @@ static void generator_bytes(struct generator *g, const struct piece *p)
 	}
 }
 
-static void generator_regex(struct generator *g, const struct piece *p)
+static void generator_regex(struct generator *g, const struct template_piece *p)
 {
 	struct str rest;
 
@@ -97,7 +97,7 @@ static void generator_regex(struct generator *g, const struct piece *p)
 }
 
 /* Gives a decimal's bytes in `arena`; null if the number is too large. */
-static struct str generator_unscaled(struct generator *g, const struct piece *p,
+static struct str generator_unscaled(struct generator *g, const struct template_piece *p,
 				     struct arena *arena)
 {
 	char text[NUMBER_TEXT_MAX];
@@ -122,7 +122,7 @@ static struct str generator_unscaled(struct generator *g, const struct piece *p,
 	return decimal.unscaled;
 }
 
-static void generator_decimal(struct generator *g, const struct piece *p)
+static void generator_decimal(struct generator *g, const struct template_piece *p)
 {
 	struct arena arena = {0};
 	struct str bytes = generator_unscaled(g, p, &arena);
@@ -135,7 +135,7 @@ static void generator_decimal(struct generator *g, const struct piece *p)
 	arena_fini(&arena);
 }
 
-void generator_avro_piece(struct generator *g, struct piece *p)
+void generator_avro_piece(struct generator *g, struct template_piece *p)
 {
 	struct out *text = &g->text;
 

@@ -52,7 +52,7 @@ struct iteration {
 	unsigned bits; /* of an integer; 0 for a real */
 };
 
-struct piece {
+struct template_piece {
 	enum piece_kind kind;
 	const char **words; /* the arguments, or the literal text */
 	size_t word_count;
@@ -62,7 +62,7 @@ struct piece {
 	enum time_form form;
 
 	/* Only in schemas. The uses of a named type share its piece. */
-	struct piece **parts;
+	struct template_piece **parts;
 	size_t part_count;
 	struct iteration *iteration;
 	const struct automaton *regex;
@@ -73,7 +73,7 @@ struct piece {
 
 struct generator {
 	struct arena arena;
-	struct piece *pieces;
+	struct template_piece *pieces;
 	size_t piece_count, piece_cap;
 	struct rng rng;
 	struct java_random *java; /* of a schema, in place of `rng` */
@@ -84,12 +84,12 @@ struct generator {
 };
 
 /* Appends a zeroed piece to g->pieces. It moves with the next call. */
-struct piece *generator_add(struct generator *g);
+struct template_piece *generator_add(struct generator *g);
 /* A random number below `bound`, which is positive and fits 31 bits. */
 size_t generator_below(struct generator *g, size_t bound);
 /* Append a piece's next text to g->text: of any kind, and of those that only schemas have. */
-void generator_piece(struct generator *g, struct piece *p);
-void generator_avro_piece(struct generator *g, struct piece *p);
+void generator_piece(struct generator *g, struct template_piece *p);
+void generator_avro_piece(struct generator *g, struct template_piece *p);
 
 void iteration_advance(struct iteration *iteration, int64_t count);
 

@@ -43,22 +43,23 @@ struct compiler {
 struct compiled_type {
 	struct map_node node;
 	const struct avro_type *type;
-	struct piece *piece; /* NULL while it is being compiled */
+	struct template_piece *piece; /* NULL while it is being compiled */
 	unsigned height;
 };
 
-static struct piece *compile_type(struct compiler *c, const struct avro_type *t);
+static struct template_piece *compile_type(struct compiler *c, const struct avro_type *t);
 
 /* The functions that give a piece return NULL after an error. */
-#define compiler_fail(c, ...) (err_set((c)->err, E_INVALID, __VA_ARGS__), (struct piece *)NULL)
+#define compiler_fail(c, ...) \
+	(err_set((c)->err, E_INVALID, __VA_ARGS__), (struct template_piece *)NULL)
 
 /* ---- Pieces ------------------------------------------------------------------------------- */
 
-static struct piece *piece_new(struct compiler *c, struct piece draft)
+static struct template_piece *piece_new(struct compiler *c, struct template_piece draft)
 {
 	if (draft.part_count > 0)
-		draft.parts =
-			(struct piece **)arena_array(c->arena, draft.part_count, sizeof(void *));
+		draft.parts = (struct template_piece **)arena_array(c->arena, draft.part_count,
+								    sizeof(void *));
 	if (draft.word_count > 0)
 		draft.words =
 			(const char **)arena_array(c->arena, draft.word_count, sizeof(char *));
@@ -66,18 +67,20 @@ static struct piece *piece_new(struct compiler *c, struct piece draft)
 }
 
 /* Borrows `text`. */
-static struct piece *piece_literal(struct compiler *c, const char *text)
+static struct template_piece *piece_literal(struct compiler *c, const char *text)
 {
-	struct piece *p = piece_new(c, (struct piece){PIECE_LITERAL, .word_count = 1});
+	struct template_piece *p =
+		piece_new(c, (struct template_piece){PIECE_LITERAL, .word_count = 1});
 
 	p->words[0] = text;
 	return p;
 }
 
-static struct piece *piece_between(struct compiler *c, const char *before, struct piece *inner,
-				   const char *after)
+static struct template_piece *piece_between(struct compiler *c, const char *before,
+					    struct template_piece *inner, const char *after)
 {
-	struct piece *p = piece_new(c, (struct piece){PIECE_ALL, .part_count = 3});
+	struct template_piece *p =
+		piece_new(c, (struct template_piece){PIECE_ALL, .part_count = 3});
 
 	p->parts[0] = piece_literal(c, before);
 	p->parts[1] = inner;
@@ -142,8 +145,8 @@ static int member_real(struct compiler *c, const struct json_node *object, const
 }
 
 /* Gives a piece with the bounds of "length", whose "max" is exclusive. */
-static struct piece *compile_length(struct compiler *c, const struct json_node *args,
-				    struct piece draft)
+static struct template_piece *compile_length(struct compiler *c, const struct json_node *args,
+					     struct template_piece draft)
 {
 	const struct json_node *length = member(args, "length");
 
@@ -167,10 +170,10 @@ static struct piece *compile_length(struct compiler *c, const struct json_node *
 	return piece_new(c, draft);
 }
 
-static struct piece *compile_integer(struct compiler *c, const struct json_node *range,
-				     unsigned bits)
+static struct template_piece *compile_integer(struct compiler *c, const struct json_node *range,
+					      unsigned bits)
 {
-	struct piece draft = {PIECE_INT, .max = bits == 32 ? INT32_MAX : INT64_MAX};
+	struct template_piece draft = {PIECE_INT, .max = bits == 32 ? INT32_MAX : INT64_MAX};
 
 	draft.min = -draft.max - 1;
 	if (!json_node_is(range, JSON_OBJECT))
@@ -185,8 +188,8 @@ static struct piece *compile_integer(struct compiler *c, const struct json_node 
 }
 
 /* `limit` is the magnitude of a bound that the range omits. */
-static struct piece *compile_real(struct compiler *c, const struct json_node *range, double limit,
-				  struct piece draft)
+static struct template_piece *compile_real(struct compiler *c, const struct json_node *range,
+					   double limit, struct template_piece draft)
 {
 	if (range && range->type != JSON_OBJECT)
 		return compiler_fail(c, "\"range\" must be an object");
@@ -200,9 +203,9 @@ static struct piece *compile_real(struct compiler *c, const struct json_node *ra
 	return piece_new(c, draft);
 }
 
-static struct piece *compile_boolean(struct compiler *c, const struct json_node *args)
+static struct template_piece *compile_boolean(struct compiler *c, const struct json_node *args)
 {
-	struct piece draft = {.kind = member(args, "odds") ? PIECE_ODDS : PIECE_BOOL};
+	struct template_piece draft = {.kind = member(args, "odds") ? PIECE_ODDS : PIECE_BOOL};
 
 	if (member_real(c, args, "odds", false, &draft.low) < 0)
 		return NULL;
@@ -212,10 +215,11 @@ static struct piece *compile_boolean(struct compiler *c, const struct json_node 
 }
 
 /* The content of bytes or a fixed. */
-static struct piece *compile_bytes(struct compiler *c, const struct avro_type *t,
-				   const struct json_node *args)
+static struct template_piece *compile_bytes(struct compiler *c, const struct avro_type *t,
+					    const struct json_node *args)
 {
-	struct piece draft = {PIECE_BYTES, .fixed_len = t->kind == AVRO_FIXED ? t->count : 0};
+	struct template_piece draft = {PIECE_BYTES,
+				       .fixed_len = t->kind == AVRO_FIXED ? t->count : 0};
 
 	if (t->kind == AVRO_FIXED && t->count == 0)
 		return piece_literal(c, "");
@@ -233,8 +237,8 @@ static struct piece *compile_bytes(struct compiler *c, const struct avro_type *t
 }
 
 /* A JSON string of "prefix", `content` and "suffix". */
-static struct piece *compile_affixes(struct compiler *c, const struct json_node *args,
-				     struct piece *content)
+static struct template_piece *compile_affixes(struct compiler *c, const struct json_node *args,
+					      struct template_piece *content)
 {
 	const struct json_node *prefix = member(args, "prefix"), *suffix = member(args, "suffix");
 	char *before;
@@ -247,10 +251,10 @@ static struct piece *compile_affixes(struct compiler *c, const struct json_node 
 			     compiler_quote(c, suffix ? suffix->text : STR_LIT("")) + 1);
 }
 
-static struct piece *compile_string(struct compiler *c, const struct json_node *args)
+static struct template_piece *compile_string(struct compiler *c, const struct json_node *args)
 {
 	const struct json_node *regex = member(args, "regex");
-	struct piece draft = {.kind = regex ? PIECE_REGEX : PIECE_ASCII};
+	struct template_piece draft = {.kind = regex ? PIECE_REGEX : PIECE_ASCII};
 
 	if (regex && regex->type != JSON_STRING)
 		return compiler_fail(c, "\"regex\" must be a string");
@@ -302,8 +306,8 @@ static int iteration_reals(struct compiler *c, const struct json_node *json, boo
 	return 0;
 }
 
-static struct piece *compile_counter(struct compiler *c, const struct json_node *json,
-				     enum avro_kind kind)
+static struct template_piece *compile_counter(struct compiler *c, const struct json_node *json,
+					      enum avro_kind kind)
 {
 	struct iteration *it = arena_zalloc(c->arena, sizeof(*it));
 	bool has_restart = member(json, "restart") != NULL;
@@ -337,11 +341,11 @@ static struct piece *compile_counter(struct compiler *c, const struct json_node 
 					"different \"restart\"");
 	if (c->skipped_count > 0)
 		iteration_advance(it, c->skipped_count);
-	return piece_new(c, (struct piece){PIECE_ITERATION, .iteration = it});
+	return piece_new(c, (struct template_piece){PIECE_ITERATION, .iteration = it});
 }
 
-static struct piece *compile_iteration(struct compiler *c, const struct avro_type *t,
-				       const struct json_node *args)
+static struct template_piece *compile_iteration(struct compiler *c, const struct avro_type *t,
+						const struct json_node *args)
 {
 	const struct json_node *json = member(args, "iteration"), *start = member(json, "start");
 
@@ -353,9 +357,9 @@ static struct piece *compile_iteration(struct compiler *c, const struct avro_typ
 		    member(json, "step") || member(json, "restart"))
 			return compiler_fail(c, "the \"iteration\" of a boolean has only a boolean "
 						"\"start\"");
-		return piece_new(c,
-				 (struct piece){PIECE_TOGGLE, .next = (start->type == JSON_TRUE) ^
-								      (c->skipped_count & 1)});
+		return piece_new(c, (struct template_piece){PIECE_TOGGLE,
+							    .next = (start->type == JSON_TRUE) ^
+								    (c->skipped_count & 1)});
 	case AVRO_STRING: return compile_affixes(c, args, compile_counter(c, json, AVRO_INT));
 	case AVRO_INT:
 	case AVRO_LONG:
@@ -453,12 +457,12 @@ static int options_read(struct compiler *c, const struct json_node *source, stru
 	return 0;
 }
 
-static struct piece *compile_options(struct compiler *c, const struct avro_type *t,
-				     const struct json_node *options)
+static struct template_piece *compile_options(struct compiler *c, const struct avro_type *t,
+					      const struct json_node *options)
 {
 	struct avro_schema of_option = {.root = (struct avro_type *)(uintptr_t)t};
 	bool is_inline = options->type == JSON_ARRAY;
-	struct piece *p;
+	struct template_piece *p;
 	size_t index = 0;
 
 	if (!is_inline && (options_read(c, options, &c->g->scratch) < 0 ||
@@ -467,7 +471,7 @@ static struct piece *compile_options(struct compiler *c, const struct avro_type 
 		return NULL;
 	if (options->count == 0)
 		return compiler_fail(c, "\"options\" is empty");
-	p = piece_new(c, (struct piece){PIECE_CHOICE, .word_count = options->count});
+	p = piece_new(c, (struct template_piece){PIECE_CHOICE, .word_count = options->count});
 	for (const struct json_node *option = options->first; option; option = option->next) {
 		option_print(is_inline ? t : NULL, option, &c->g->scratch);
 		p->words[index] = compiler_take(c);
@@ -483,9 +487,10 @@ static struct piece *compile_options(struct compiler *c, const struct avro_type 
 
 /* ---- Types -------------------------------------------------------------------------------- */
 
-static struct piece *compile_record(struct compiler *c, const struct avro_type *t)
+static struct template_piece *compile_record(struct compiler *c, const struct avro_type *t)
 {
-	struct piece *p = piece_new(c, (struct piece){PIECE_ALL, .part_count = 2 * t->count});
+	struct template_piece *p =
+		piece_new(c, (struct template_piece){PIECE_ALL, .part_count = 2 * t->count});
 
 	for (size_t i = 0; i < t->count; i++) {
 		const struct avro_field *field = &t->fields[i];
@@ -501,9 +506,10 @@ static struct piece *compile_record(struct compiler *c, const struct avro_type *
 	return piece_between(c, "{", p, "}");
 }
 
-static struct piece *compile_union(struct compiler *c, const struct avro_type *t)
+static struct template_piece *compile_union(struct compiler *c, const struct avro_type *t)
 {
-	struct piece *p = piece_new(c, (struct piece){PIECE_ONE, .part_count = t->count});
+	struct template_piece *p =
+		piece_new(c, (struct template_piece){PIECE_ONE, .part_count = t->count});
 
 	for (size_t i = 0; i < t->count; i++) {
 		const struct avro_type *branch = t->branches[i];
@@ -519,33 +525,36 @@ static struct piece *compile_union(struct compiler *c, const struct avro_type *t
 	return p;
 }
 
-static struct piece *compile_enum(struct compiler *c, const struct avro_type *t)
+static struct template_piece *compile_enum(struct compiler *c, const struct avro_type *t)
 {
-	struct piece *p = piece_new(c, (struct piece){PIECE_CHOICE, .word_count = t->count});
+	struct template_piece *p =
+		piece_new(c, (struct template_piece){PIECE_CHOICE, .word_count = t->count});
 
 	for (size_t i = 0; i < t->count; i++)
 		p->words[i] = compiler_quote(c, str_of(t->symbols[i]));
 	return p;
 }
 
-static struct piece *compile_key(struct compiler *c, const struct json_node *keys)
+static struct template_piece *compile_key(struct compiler *c, const struct json_node *keys)
 {
 	static const struct avro_type string = {.kind = AVRO_STRING, .name = "string"};
 
 	if (!keys)
-		return compile_affixes(c, NULL,
-				       piece_new(c, (struct piece){PIECE_ASCII, .fixed_len = 1}));
+		return compile_affixes(
+			c, NULL,
+			piece_new(c, (struct template_piece){PIECE_ASCII, .fixed_len = 1}));
 	if (keys->type != JSON_OBJECT)
 		return compiler_fail(c, "\"keys\" must be an object");
 	return member(keys, "options") ? compile_options(c, &string, member(keys, "options"))
 				       : compile_string(c, keys);
 }
 
-static struct piece *compile_collection(struct compiler *c, const struct avro_type *t,
-					const struct json_node *args)
+static struct template_piece *compile_collection(struct compiler *c, const struct avro_type *t,
+						 const struct json_node *args)
 {
-	struct piece *p = compile_length(c, args, (struct piece){PIECE_REPEAT, .part_count = 1});
-	struct piece *value = p ? compile_type(c, t->branches[0]) : NULL, *entry;
+	struct template_piece *p =
+		compile_length(c, args, (struct template_piece){PIECE_REPEAT, .part_count = 1});
+	struct template_piece *value = p ? compile_type(c, t->branches[0]) : NULL, *entry;
 
 	if (!value)
 		return NULL;
@@ -576,7 +585,7 @@ static int args_check(struct compiler *c, const struct json_node *args)
 	return 0;
 }
 
-static struct piece *compile_definition(struct compiler *c, const struct avro_type *t)
+static struct template_piece *compile_definition(struct compiler *c, const struct avro_type *t)
 {
 	const struct json_node *args = member(t->json, "arg.properties");
 	const struct json_node *range = member(args, "range");
@@ -596,9 +605,9 @@ static struct piece *compile_definition(struct compiler *c, const struct avro_ty
 	case AVRO_LONG: return compile_integer(c, range, 64);
 	case AVRO_FLOAT:
 		return compile_real(c, range, (double)FLT_MAX,
-				    (struct piece){PIECE_REAL, .is_float32 = true});
+				    (struct template_piece){PIECE_REAL, .is_float32 = true});
 	case AVRO_DOUBLE:
-		return compile_real(c, range, DBL_MAX, (struct piece){.kind = PIECE_REAL});
+		return compile_real(c, range, DBL_MAX, (struct template_piece){.kind = PIECE_REAL});
 	case AVRO_BYTES:
 	case AVRO_FIXED: return piece_between(c, "\"", compile_bytes(c, t, args), "\"");
 	case AVRO_STRING: return compile_string(c, args);
@@ -610,7 +619,7 @@ static struct piece *compile_definition(struct compiler *c, const struct avro_ty
 }
 
 /* A named type is compiled once, so its uses continue the same iterations. */
-static struct piece *compile_type(struct compiler *c, const struct avro_type *t)
+static struct template_piece *compile_type(struct compiler *c, const struct avro_type *t)
 {
 	struct map_node *node = map_get(&c->compiled, (const void *)&t, sizeof(void *));
 	struct compiled_type *entry = node ? CONTAINER_OF(node, struct compiled_type, node) : NULL;
@@ -641,7 +650,7 @@ struct generator *generator_new_avro(const struct avro_schema *schema, struct ja
 {
 	struct generator *g = xcalloc(1, sizeof(*g));
 	struct compiler c = {g, &g->arena, skipped_count, .err = err};
-	const struct piece *root;
+	const struct template_piece *root;
 
 	arena_init(&g->arena);
 	out_init(&g->text, TEXT_LEN_MAX);

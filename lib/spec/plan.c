@@ -18,7 +18,7 @@ struct planner {
 	struct spec_plan *plan;
 	const struct spec *wanted;
 	const struct spec_plan_options *options;
-	struct reader reader;
+	struct spec_reader reader;
 	struct diff_cluster cluster;
 };
 
@@ -39,7 +39,7 @@ static void plan_lacks_authorizer(struct planner *p)
 static int plan_read_section(struct planner *p, enum spec_section section, size_t listed_count,
 			     struct err *err)
 {
-	struct reader *r = &p->reader;
+	struct spec_reader *r = &p->reader;
 	int rc;
 
 	if (!(p->wanted->sections & section))

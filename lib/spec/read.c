@@ -57,7 +57,7 @@ static bool scope_misses_acl(struct scope *s, const struct acl *acl)
 }
 
 /* Periods in names are literal here: a hidden "pay-eu" does not make "pay.eu" incomplete. */
-static int read_search_stored(struct reader *r, struct scope scope, unsigned *complete,
+static int read_search_stored(struct spec_reader *r, struct scope scope, unsigned *complete,
 			      struct err *err)
 {
 	struct spec *spec = r->into;
@@ -83,7 +83,7 @@ static int read_search_stored(struct reader *r, struct scope scope, unsigned *co
 /* The suspects are the names in ACLs, and without a filter any other. A prefix or a missing grant
  * can hide topics within a pattern without matching it. So for pruning, any denial counts, as do
  * unreadable ACLs; otherwise, only a topic that is known to exist. */
-static int read_check_visibility(struct reader *r, struct scope scope, unsigned *complete,
+static int read_check_visibility(struct spec_reader *r, struct scope scope, unsigned *complete,
 				 struct err *err)
 {
 	struct spec *spec = r->into;
@@ -113,7 +113,7 @@ static int read_check_visibility(struct reader *r, struct scope scope, unsigned 
 }
 
 /* A hidden topic that is requested by name must not be mistaken for a nonexistent one. */
-static int read_check_names(struct reader *r, const struct scope *scope, struct err *err)
+static int read_check_names(struct spec_reader *r, const struct scope *scope, struct err *err)
 {
 	struct spec *spec = r->into;
 	struct hidden_topics denied = {.arena = &spec->arena};
@@ -137,8 +137,8 @@ static int read_check_names(struct reader *r, const struct scope *scope, struct 
 	return can_continue ? 0 : hidden_refuse(&denied, r->client, err);
 }
 
-static int read_check_topics(struct reader *r, const struct spec_query *query, unsigned *complete,
-			     struct err *err)
+static int read_check_topics(struct spec_reader *r, const struct spec_query *query,
+			     unsigned *complete, struct err *err)
 {
 	struct filter *filter =
 		query->topic_pattern ? filter_new(query->topic_pattern, NULL) : NULL;
@@ -152,8 +152,8 @@ static int read_check_topics(struct reader *r, const struct spec_query *query, u
 	return rc;
 }
 
-static int read_section(struct reader *r, const struct spec_query *query, enum spec_section section,
-			unsigned *sections, struct err *err)
+static int read_section(struct spec_reader *r, const struct spec_query *query,
+			enum spec_section section, unsigned *sections, struct err *err)
 {
 	struct spec *spec = r->into;
 	int rc;
@@ -177,7 +177,8 @@ static int read_section(struct reader *r, const struct spec_query *query, enum s
 	return 0;
 }
 
-static int read_topic_configs(struct reader *r, const struct spec_query *query, struct err *err)
+static int read_topic_configs(struct spec_reader *r, const struct spec_query *query,
+			      struct err *err)
 {
 	int rc = reader_topic_configs(r, NULL, err);
 
@@ -201,7 +202,7 @@ static void read_drop_topics(struct spec *spec, const struct spec_query *query)
 	spec->topic_count = kept;
 }
 
-static void read_note_outage(const struct reader *r, unsigned sections, unsigned *complete)
+static void read_note_outage(const struct spec_reader *r, unsigned sections, unsigned *complete)
 {
 	struct spec *spec = r->into;
 
@@ -219,10 +220,10 @@ int spec_read(struct spec *spec, struct client *client, const struct spec_query 
 {
 	const char *pattern = query->topic_pattern;
 	unsigned sections = query->sections & (pattern ? SPEC_TOPICS | SPEC_ACLS : SPEC_ALL);
-	struct reader r = {.into = spec,
-			   .client = client,
-			   .progress = query->progress,
-			   .fails_fast = query->fails_fast};
+	struct spec_reader r = {.into = spec,
+				.client = client,
+				.progress = query->progress,
+				.fails_fast = query->fails_fast};
 	unsigned complete = SPEC_ALL, prefetched = sections;
 	struct admin_batch batch;
 	/* Checks the pattern before the first request. */

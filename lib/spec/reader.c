@@ -8,13 +8,13 @@
 #include "cluster/state.h"
 #include "pattern/filter.h"
 
-static void reader_send_ahead(struct reader *r, struct call call)
+static void reader_send_ahead(struct spec_reader *r, struct call call)
 {
 	assert(r->prefetched_count < ARRAY_LEN(r->prefetched));
 	r->prefetched[r->prefetched_count++] = admin_batch_add(r->batch, call);
 }
 
-static struct call reader_acls_call(struct reader *r, const struct acl *filter)
+static struct call reader_acls_call(struct spec_reader *r, const struct acl *filter)
 {
 	return (struct call){
 		.api_key = API_DESCRIBE_ACLS,
@@ -24,7 +24,7 @@ static struct call reader_acls_call(struct reader *r, const struct acl *filter)
 }
 
 /* No component and not strict: every entity. */
-static struct call reader_quotas_call(struct reader *r)
+static struct call reader_quotas_call(struct spec_reader *r)
 {
 	return (struct call){
 		.api_key = API_DESCRIBE_CLIENT_QUOTAS,
@@ -32,7 +32,7 @@ static struct call reader_quotas_call(struct reader *r)
 	};
 }
 
-void reader_prefetch(struct reader *r, struct admin_batch *batch, unsigned sections)
+void reader_prefetch(struct spec_reader *r, struct admin_batch *batch, unsigned sections)
 {
 	r->batch = batch;
 	if (sections & SPEC_ACLS)
@@ -46,14 +46,14 @@ void reader_prefetch(struct reader *r, struct admin_batch *batch, unsigned secti
 }
 
 /* Later requests go to the broker that has responded to this one. */
-static void reader_pin(struct reader *r, const struct call *call)
+static void reader_pin(struct spec_reader *r, const struct call *call)
 {
 	if (r->target.kind == TARGET_ANY && client_broker(r->client, call->node_id))
 		r->target = TO_NODE(call->node_id);
 }
 
 /* The caller runs call_fini(), whatever the result. */
-static int reader_call(struct reader *r, struct call *call, struct err *err)
+static int reader_call(struct spec_reader *r, struct call *call, struct err *err)
 {
 	int rc;
 
@@ -80,7 +80,7 @@ static int reader_call(struct reader *r, struct call *call, struct err *err)
 }
 
 /* Turns a response's error code into an error, which for a denial names the ACL. */
-static int reader_cluster_error(struct reader *r, int code, struct str message,
+static int reader_cluster_error(struct spec_reader *r, int code, struct str message,
 				enum acl_operation operation, const char *doing, struct err *err)
 {
 	struct rights rights;
@@ -94,7 +94,7 @@ static int reader_cluster_error(struct reader *r, int code, struct str message,
 	return admin_error(err, code, message, "%s", doing);
 }
 
-static void reader_add_missing(struct reader *r, int32_t id)
+static void reader_add_missing(struct spec_reader *r, int32_t id)
 {
 	for (size_t i = 0; i < r->missing_count; i++)
 		if (r->missing_ids[i] == id)
@@ -110,7 +110,7 @@ static void reader_add_missing(struct reader *r, int32_t id)
 
 /* ---- Topics ---------------------------------------------------------------------------------- */
 
-static int reader_take_topics(struct reader *r, const struct metadata_response *response,
+static int reader_take_topics(struct spec_reader *r, const struct metadata_response *response,
 			      struct err *err)
 {
 	r->broker_count = (size_t)response->brokers_count;
@@ -142,7 +142,7 @@ static int reader_take_topics(struct reader *r, const struct metadata_response *
 }
 
 /* A spec is a desired state, so a topic that is moving has the factor that it is moving to. */
-static void reader_subtract_reassignments(struct reader *r, const struct metadata_response *m)
+static void reader_subtract_reassignments(struct spec_reader *r, const struct metadata_response *m)
 {
 	struct call call = reassignments_call(&r->into->arena);
 	struct fact fact = {0};
@@ -166,7 +166,8 @@ static void reader_subtract_reassignments(struct reader *r, const struct metadat
 	call_fini(&call);
 }
 
-static int reader_metadata(struct reader *r, const struct str *names, size_t count, struct err *err)
+static int reader_metadata(struct spec_reader *r, const struct str *names, size_t count,
+			   struct err *err)
 {
 	struct call call = metadata_call(&r->into->arena, names, count);
 	int rc = reader_call(r, &call, err);
@@ -179,12 +180,12 @@ static int reader_metadata(struct reader *r, const struct str *names, size_t cou
 	return rc;
 }
 
-int reader_broker_ids(struct reader *r, struct err *err)
+int reader_broker_ids(struct spec_reader *r, struct err *err)
 {
 	return r->broker_ids ? 0 : reader_metadata(r, &STR_LIT(""), 0, err);
 }
 
-int reader_topics(struct reader *r, struct str name, struct err *err)
+int reader_topics(struct spec_reader *r, struct str name, struct err *err)
 {
 	if (str_is_null(name))
 		return reader_metadata(r, NULL, 0, err);
@@ -205,7 +206,7 @@ static struct str reader_value(const struct describe_configs_response_resource_r
 }
 
 /* CONFIG_SOURCE_UNKNOWN selects every source. */
-static bool reader_keeps(const struct reader *r,
+static bool reader_keeps(const struct spec_reader *r,
 			 const struct describe_configs_response_resource_result *config,
 			 enum config_source source)
 {
@@ -216,7 +217,7 @@ static bool reader_keeps(const struct reader *r,
 		(r->keeps_throttles || !spec_config_is_throttle(config->name)));
 }
 
-static struct spec_configs reader_configs(const struct reader *r,
+static struct spec_configs reader_configs(const struct spec_reader *r,
 					  const struct describe_configs_response_result *result,
 					  enum config_source source)
 {
@@ -245,8 +246,8 @@ static struct spec_configs reader_configs(const struct reader *r,
 }
 
 /* A topic that was deleted meanwhile gets a partition count of 0. Denials are added to `denied`. */
-static int reader_next_topic(struct reader *r, struct config_stream *stream, struct rights *denied,
-			     struct err *err)
+static int reader_next_topic(struct spec_reader *r, struct config_stream *stream,
+			     struct rights *denied, struct err *err)
 {
 	struct describe_configs_response_result *result;
 	struct spec_topic *topic;
@@ -267,7 +268,7 @@ static int reader_next_topic(struct reader *r, struct config_stream *stream, str
 	return rc;
 }
 
-static struct config_query reader_query(const struct reader *r, enum config_resource type,
+static struct config_query reader_query(const struct spec_reader *r, enum config_resource type,
 					const struct str *names, size_t count)
 {
 	return (struct config_query){
@@ -280,7 +281,7 @@ static struct config_query reader_query(const struct reader *r, enum config_reso
 	};
 }
 
-int reader_topic_configs(struct reader *r, const struct spec *wanted, struct err *err)
+int reader_topic_configs(struct spec_reader *r, const struct spec *wanted, struct err *err)
 {
 	struct spec *spec = r->into;
 	struct str *names = arena_array(&spec->arena, spec->topic_count + 1, sizeof(*names));
@@ -318,12 +319,12 @@ int reader_topic_configs(struct reader *r, const struct spec *wanted, struct err
 				    "reading the configs of topics");
 }
 
-static struct str reader_broker_name(struct reader *r, int32_t id)
+static struct str reader_broker_name(struct spec_reader *r, int32_t id)
 {
 	return str_of(id == SPEC_BROKER_DEFAULT ? "" : arena_printf(&r->into->arena, "%d", id));
 }
 
-static int reader_check_broker(struct reader *r,
+static int reader_check_broker(struct spec_reader *r,
 			       const struct describe_configs_response_result *result,
 			       struct err *err)
 {
@@ -336,7 +337,7 @@ static int reader_check_broker(struct reader *r,
 	return rc;
 }
 
-static int reader_describe_broker(struct reader *r, int32_t id,
+static int reader_describe_broker(struct spec_reader *r, int32_t id,
 				  struct describe_configs_response_result **out, struct err *err)
 {
 	struct str name = reader_broker_name(r, id);
@@ -346,7 +347,7 @@ static int reader_describe_broker(struct reader *r, int32_t id,
 	return rc < 0 ? rc : reader_check_broker(r, *out, err);
 }
 
-static void reader_take_broker(struct reader *r, int32_t id,
+static void reader_take_broker(struct spec_reader *r, int32_t id,
 			       const struct describe_configs_response_result *result)
 {
 	enum config_source source = id == SPEC_BROKER_DEFAULT ? CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER
@@ -357,7 +358,7 @@ static void reader_take_broker(struct reader *r, int32_t id,
 		*spec_add_broker(r->into) = (struct spec_broker){.id = id, .configs = configs};
 }
 
-int reader_broker(struct reader *r, int32_t id, struct err *err)
+int reader_broker(struct spec_reader *r, int32_t id, struct err *err)
 {
 	struct describe_configs_response_result *result;
 	int rc = reader_describe_broker(r, id, &result, err);
@@ -367,7 +368,7 @@ int reader_broker(struct reader *r, int32_t id, struct err *err)
 	return rc;
 }
 
-static int reader_next_broker(struct reader *r, struct config_stream *stream, int32_t id,
+static int reader_next_broker(struct spec_reader *r, struct config_stream *stream, int32_t id,
 			      struct err *err)
 {
 	struct describe_configs_response_result *result;
@@ -382,7 +383,7 @@ static int reader_next_broker(struct reader *r, struct config_stream *stream, in
 	return rc;
 }
 
-int reader_brokers(struct reader *r, struct err *err)
+int reader_brokers(struct spec_reader *r, struct err *err)
 {
 	struct config_stream stream;
 	struct config_query query;
@@ -420,7 +421,7 @@ int reader_brokers(struct reader *r, struct err *err)
 	return rc < 0 ? rc : spec_sort(r->into, err);
 }
 
-int reader_broker_catalog(struct reader *r, struct spec_configs *out, struct err *err)
+int reader_broker_catalog(struct spec_reader *r, struct spec_configs *out, struct err *err)
 {
 	struct describe_configs_response_result *result;
 	int rc = reader_broker_ids(r, err);
@@ -436,7 +437,7 @@ int reader_broker_catalog(struct reader *r, struct spec_configs *out, struct err
 
 /* ---- ACLs and quotas ------------------------------------------------------------------------- */
 
-static void reader_take_acls(struct reader *r, const struct describe_acls_response *response)
+static void reader_take_acls(struct spec_reader *r, const struct describe_acls_response *response)
 {
 	struct spec *spec = r->into;
 	size_t unknown_count = 0;
@@ -460,7 +461,7 @@ static void reader_take_acls(struct reader *r, const struct describe_acls_respon
 			unknown_count);
 }
 
-int reader_acls(struct reader *r, const struct acl *filter, struct err *err)
+int reader_acls(struct spec_reader *r, const struct acl *filter, struct err *err)
 {
 	struct call call = reader_acls_call(r, filter);
 	int rc = reader_call(r, &call, err);
@@ -506,7 +507,7 @@ static void reader_take_quota(struct spec *spec,
 	*spec_add_quota(spec) = quota;
 }
 
-int reader_quotas(struct reader *r, struct err *err)
+int reader_quotas(struct spec_reader *r, struct err *err)
 {
 	struct call call = reader_quotas_call(r);
 	int rc = reader_call(r, &call, err);

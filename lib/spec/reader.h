@@ -7,7 +7,7 @@
 #include "cluster/fact.h"
 #include "spec/spec_int.h"
 
-struct reader {
+struct spec_reader {
 	struct spec *into;
 	struct client *client;
 	struct target target;                 /* TO_ANY becomes the first broker that responds */
@@ -30,22 +30,24 @@ struct reader {
 /* Sends the requests for all topics, ACLs or quotas together, as far as `sections` has them. The
  * functions below then use these responses, so they must not be given a name or a narrower filter.
  * Borrows the batch for as long as the reader is used. */
-void reader_prefetch(struct reader *r, struct admin_batch *batch, unsigned sections);
+void reader_prefetch(struct spec_reader *r, struct admin_batch *batch, unsigned sections);
 
-MUST_USE int reader_broker_ids(struct reader *r, struct err *err);
+MUST_USE int reader_broker_ids(struct spec_reader *r, struct err *err);
 /* Adds the topics without their configs: all that are visible, or the one with a non-null `name`.
  */
-MUST_USE int reader_topics(struct reader *r, struct str name, struct err *err);
+MUST_USE int reader_topics(struct spec_reader *r, struct str name, struct err *err);
 /* Fills in the configs of the topics that `wanted` has too, or with NULL of all. */
-MUST_USE int reader_topic_configs(struct reader *r, const struct spec *wanted, struct err *err);
+MUST_USE int reader_topic_configs(struct spec_reader *r, const struct spec *wanted,
+				  struct err *err);
 /* KERR_SECURITY_DISABLED in `err`: the cluster has no authorizer. */
-MUST_USE int reader_acls(struct reader *r, const struct acl *filter, struct err *err);
-MUST_USE int reader_quotas(struct reader *r, struct err *err);
+MUST_USE int reader_acls(struct spec_reader *r, const struct acl *filter, struct err *err);
+MUST_USE int reader_quotas(struct spec_reader *r, struct err *err);
 /* Adds the broker, if it has dynamic configs. */
-MUST_USE int reader_broker(struct reader *r, int32_t id, struct err *err);
+MUST_USE int reader_broker(struct spec_reader *r, int32_t id, struct err *err);
 /* The same for the default and for every live broker. */
-MUST_USE int reader_brokers(struct reader *r, struct err *err);
+MUST_USE int reader_brokers(struct spec_reader *r, struct err *err);
 /* Gives every config of a live broker, in the spec's arena, except the sensitive ones. */
-MUST_USE int reader_broker_catalog(struct reader *r, struct spec_configs *out, struct err *err);
+MUST_USE int reader_broker_catalog(struct spec_reader *r, struct spec_configs *out,
+				   struct err *err);
 
 #endif

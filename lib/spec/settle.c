@@ -27,7 +27,7 @@ static bool settle_has_configs(const struct spec_change *change, const struct sp
 }
 
 /* Each returns 1 if the broker reports the change, 0 if not yet, or an error. */
-static int settle_topic(struct reader *r, const struct spec_change *change, struct err *err)
+static int settle_topic(struct spec_reader *r, const struct spec_change *change, struct err *err)
 {
 	const struct spec_topic *topic = change->topic, *seen;
 	int rc = reader_topics(r, topic->name, err);
@@ -43,14 +43,14 @@ static int settle_topic(struct reader *r, const struct spec_change *change, stru
 	       (change->action == SPEC_CREATE || settle_has_configs(change, &seen->configs));
 }
 
-static int settle_acl(struct reader *r, const struct spec_change *change, struct err *err)
+static int settle_acl(struct spec_reader *r, const struct spec_change *change, struct err *err)
 {
 	int rc = reader_acls(r, change->acl, err);
 
 	return rc < 0 ? rc : (r->into->acl_count > 0) == (change->action == SPEC_CREATE);
 }
 
-static int settle_quota(struct reader *r, const struct spec_change *change, struct err *err)
+static int settle_quota(struct spec_reader *r, const struct spec_change *change, struct err *err)
 {
 	const struct spec_quota *seen = NULL;
 	int rc = reader_quotas(r, err);
@@ -61,7 +61,7 @@ static int settle_quota(struct reader *r, const struct spec_change *change, stru
 	return rc < 0 ? rc : settle_has_configs(change, seen ? &seen->configs : NULL);
 }
 
-static int settle_broker(struct reader *r, const struct spec_change *change, struct err *err)
+static int settle_broker(struct spec_reader *r, const struct spec_change *change, struct err *err)
 {
 	int rc = reader_broker(r, change->broker->id, err);
 
@@ -74,11 +74,11 @@ static int settle_broker(struct reader *r, const struct spec_change *change, str
 static int settle_look(struct client *client, int32_t broker_id, const struct spec_change *change)
 {
 	struct spec seen;
-	struct reader r = {.into = &seen,
-			   .client = client,
-			   .target = TO_NODE(broker_id),
-			   .timeout_ms = SETTLE_REQUEST_TIMEOUT_MS,
-			   .keeps_throttles = true};
+	struct spec_reader r = {.into = &seen,
+				.client = client,
+				.target = TO_NODE(broker_id),
+				.timeout_ms = SETTLE_REQUEST_TIMEOUT_MS,
+				.keeps_throttles = true};
 	struct err ignored = {0};
 	int rc;
 
@@ -116,7 +116,7 @@ int settle_changes(const struct batch_run *run, struct err *err)
 {
 	int64_t deadline_ms = clock_mono_ms() + SETTLE_TIMEOUT_MS;
 	struct spec_plan *plan = run->plan;
-	struct reader r = {.into = &plan->present, .client = run->client};
+	struct spec_reader r = {.into = &plan->present, .client = run->client};
 	struct err ignored = {0};
 	int rc = reader_broker_ids(&r, &ignored);
 

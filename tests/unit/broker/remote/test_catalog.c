@@ -87,7 +87,7 @@ static void test_repeated_and_late_records_change_nothing(void **state UNUSED)
 
 static void test_overlapping_segments_cover_together_but_not_across_a_gap(void **state UNUSED)
 {
-	struct piece piece = {0};
+	struct remote_piece piece = {0};
 
 	finish(300, 400, 2, -1);
 	finish(0, 120, 0, -1);
@@ -184,7 +184,7 @@ static void test_many_segments_come_and_go(void **state UNUSED)
 		finish(i, i + 1, 0, -1);
 	assert_int_equal(catalog_covered_end(&catalog, &long_lineage, 0, INT64_MAX), count);
 	for (int64_t i = 0; i < count; i++) {
-		struct piece piece = {0};
+		struct remote_piece piece = {0};
 
 		assert_true(catalog_find(&catalog, &long_lineage, i, &piece));
 		assert_true(catalog_move(&catalog, piece.segment, REMOTE_DELETE_STARTED));
