@@ -8,7 +8,11 @@
  * of a clean shutdown has the same information. Apache Kafka removes it at startup. */
 #include "log/log_int.h"
 
+#include "base/say.h"
+
 #include <errno.h>
+
+#define SAY_PLACE "broker/log"
 
 int log_mark_start(struct log *log, struct err *err)
 {
@@ -27,8 +31,12 @@ int log_mark_start(struct log *log, struct err *err)
 		if (rc >= 0)
 			env->ops->close(env, rc);
 	}
-	if (log_no_space(rc)) /* deleting is how a full disk gets room again */
+	if (log_no_space(rc)) { /* deleting is how a full disk gets room again */
+		say_warn("%s: no space to record the log start offset: a crash before the next "
+			 "checkpoint can undo the deletion",
+			 log->name);
 		return 0;
+	}
 	if (rc < 0)
 		return log_error(log, rc, err, "recording the log start");
 	log->marked_start_offset = offset;

@@ -356,6 +356,8 @@ static void follow_learns_start(struct partition *p, int64_t leader_start_offset
 		/* A rebuild begins at the log start. */
 		rc = partition_is_stale(p) ? log_follow_start(p->log, leader_start_offset, &err)
 					   : 0;
+		if (rc == 0)
+			rc = log_mark_start(p->log, &err);
 		if (rc < 0)
 			follow_log_failed(p, rc, &err);
 		return;

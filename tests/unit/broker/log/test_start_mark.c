@@ -62,6 +62,23 @@ static void test_deletion_needs_no_free_block(void **state)
 	assert_int_equal(start_after_crash(f), 8);
 }
 
+static void test_deletion_works_without_a_mark(void **state)
+{
+	struct fixture *f = *state;
+
+	assert_int_equal(log_follow_start(f->log, 8, NULL), 0);
+	f->fault = FAULT_RENAME;
+	f->fail_code = -ENOSPC;
+	f->fail_at = 1;
+	assert_int_equal(log_mark_start(f->log, NULL), 0);
+	assert_int_equal(log_start_offset(f->log), 8);
+	assert_int_equal(file_size(f->path, MARK), 0);
+	f->fault = FAULT_NONE;
+	delete_before(f, 8);
+	assert_int_equal(file_size(f->path, MARK), -1);
+	assert_int_equal(start_after_crash(f), 8);
+}
+
 static void test_only_a_truncation_below_the_mark_removes_it(void **state)
 {
 	struct fixture *f = *state;
@@ -107,6 +124,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_deletions_survive_crashes),
 		TEST(test_deletion_needs_no_free_block),
+		TEST(test_deletion_works_without_a_mark),
 		TEST(test_only_a_truncation_below_the_mark_removes_it),
 		TEST(test_clean_start_trusts_the_checkpoint),
 		TEST(test_retention_removes_the_mark),
