@@ -135,10 +135,11 @@ static int raft_advise(const struct raft *r, int rc, struct err *err)
 			       "then fetches the metadata again)",
 			       err_message(&cause), r->dir);
 	return err_set(err, rc,
-		       "%s (if other voters are a majority, move %s out of its log directory and "
-		       "replace this one with kavka storage format; otherwise restore a backup, or "
-		       "run kavka storage recover-quorum, which keeps what is readable; see "
-		       "\"Corrupt metadata\" in man kavka-storage)",
+		       "%s (if other voters are a majority, move %s and meta.properties out of "
+		       "their log directory and replace this one with kavka storage format "
+		       "--ignore-formatted; otherwise restore a backup, or run kavka storage "
+		       "recover-quorum, which keeps what is readable; see \"Corrupt metadata\" in "
+		       "man kavka-storage)",
 		       err_message(&cause), r->dir);
 }
 

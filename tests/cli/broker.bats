@@ -112,6 +112,22 @@ mount_small_disk()
 	[ -d data/events-0 ]
 }
 
+@test "broker: without a file, corrupt metadata is recovered with the manual's properties" {
+	local segment=data/__cluster_metadata-0/00000000000000000000.log
+
+	start_broker --listen "$BROKER" --data "$PWD/data"
+	echo x | "$KAVKA_BIN" producer events -b "$BROKER"
+	stopped TERM
+	printf damage | dd of="$segment" bs=1 seek=$(($(wc -c <"$segment") - 6)) conv=notrunc
+	run -1 timeout 60 "$KAVKA_BIN" broker --listen "$BROKER" --data "$PWD/data"
+	out_has "run kavka storage recover-quorum"
+	sed -n '/^process.roles=/,/^controller.quorum/p' "$BATS_TEST_DIRNAME/../../docs/recovery.md" |
+		sed "s|^log.dirs=.*|log.dirs=$PWD/data|; s/:9093/:$(free_ports 1)/" >node.properties
+	"$KAVKA_BIN" storage recover-quorum -c node.properties --yes
+	start_broker --listen "$BROKER" --data "$PWD/data"
+	[ "$("$KAVKA_BIN" consumer events --from-beginning --exit -b "$BROKER")" = x ]
+}
+
 @test "broker: a streams topology with very many invalid topic names gets a bounded error" {
 	start_broker --listen "$BROKER" --data "$PWD/data"
 	run timeout 60 "$KAVKA_BIN" api -b "$BROKER" StreamsGroupHeartbeat "$(jq -nc '{groupId: "g",

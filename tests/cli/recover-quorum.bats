@@ -471,6 +471,17 @@ replace_controller()
 	starts_intact 3
 }
 
+@test "corrupt metadata: a voter without a majority is restored from a backup" {
+	cluster_start static 3
+	node_end TERM 1
+	node_end KILL 2 3
+	cp -r "$METADATA" backup
+	: >"$METADATA/quorum-state"
+	refuses_with "otherwise restore a backup"
+	cp backup/* "$METADATA"
+	starts_intact 1 2 3
+}
+
 @test "missing metadata: a single node refuses until it is restored, formatted again or wiped" {
 	cluster_start static 1
 	node_end TERM 1
