@@ -58,18 +58,22 @@ static int unread_run(struct groups *g, struct peek *peek, struct err *err)
 
 /* The lag of a share group omits acknowledged records, but no API tells which they are. Apache's
  * broker reports the start offset from before the last acknowledgement, so the first may be one. */
-void groups_report_acknowledged(const struct groups *g, const struct group_view *view)
+bool group_unread_is_inexact(const struct group_view *view)
 {
 	for (unsigned i = 0; view->type == GROUP_SHARE && i < view->partition_count; i++) {
 		const struct group_partition *p = &view->partitions[i];
 
-		if (p->unread && p->lag < p->end - unread_offset(p)) {
-			output_note(g->run,
-				    "group %.*s: the result may include acknowledged records",
-				    STR(view->id));
-			return;
-		}
+		if (p->unread && p->lag < p->end - unread_offset(p))
+			return true;
 	}
+	return false;
+}
+
+void groups_report_acknowledged(const struct groups *g, const struct group_view *view)
+{
+	if (group_unread_is_inexact(view))
+		output_note(g->run, "group %.*s: the result may include acknowledged records",
+			    STR(view->id));
 }
 
 int groups_read_unread(struct groups *g, struct group_view *views, size_t count, struct peek *peek,

@@ -148,9 +148,12 @@ static void show_table(struct watch *w)
 	struct grid t;
 	/* After a failure, groups are missing or out of date. */
 	struct lag_sum sum = {.has_unknown = w->failed.code != 0 || w->g->is_partial};
+	bool is_age_inexact = false;
 
-	for (unsigned i = 0; i < w->count; i++)
+	for (unsigned i = 0; i < w->count; i++) {
 		lag_sum_add(&sum, group_lag(&w->views[i]));
+		is_age_inexact |= group_unread_is_inexact(&w->views[i]);
+	}
 	lag_sum_text(lag, sum, false);
 	localtime_r(&now, &parts);
 	strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &parts);
@@ -160,6 +163,8 @@ static void show_table(struct watch *w)
 	if (sum.removed > 0)
 		print_text("* includes %" PRId64 " records that were removed from the log\n",
 			   sum.removed);
+	if (is_age_inexact && w->on_screen)
+		print_text("A share group's age may be that of an acknowledged record.\n");
 	if (w->failed.code != 0)
 		print_text("%s%s%s\n", tone_on(TONE_RED), err_message(&w->failed), tone_off());
 	print_byte('\n');
