@@ -280,8 +280,6 @@ static int topics_check(const struct run *run, const struct topics_args *args, s
 			       VERB_TYPED(run));
 	if (rc == 0 && verb_is(run, "alter") && !topics_alters_configs(args))
 		rc = opt_require(run, "partitions", err);
-	if (rc == 0 && !is_scan && opt_given_count(run, KEY_DECODING_OPT_NAMES) > 0)
-		return err_set(err, E_USAGE, "key formats and registry options require --analyze");
 	if (rc == 0)
 		rc = verb_check(run, is_scan ? VERB_FIRST : OPTION_FIRST, err);
 	for (unsigned i = 0; rc == 0 && i < ARRAY_LEN(filters); i++)
