@@ -3,12 +3,12 @@
 #include "backup/lease.h"
 #include "backup/manifest.h"
 #include "backup/readahead.h"
+#include "base/affix.h"
 #include "base/mem.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <strings.h>
 #include <unistd.h>
 
 #define RECORDS "records"
@@ -570,7 +570,7 @@ int bucket_open(struct env *env, const char *url, struct err *err)
 	const struct object_options options = {.attempt_count = ATTEMPT_COUNT};
 	struct object_store *store;
 
-	if (strncasecmp(url, "s3://", strlen("s3://")) != 0)
+	if (!text_starts_with_nocase(url, "s3://"))
 		return err_set(err, E_UNSUPPORTED,
 			       "a backup is in a directory or at s3://BUCKET/PREFIX");
 

@@ -1,12 +1,19 @@
-/* Prefixes and suffixes of strings, compared bytewise. Every string has the empty one. */
+/* Prefixes and suffixes of strings. Every string has the empty one. */
 #ifndef KAVKA_BASE_AFFIX_H
 #define KAVKA_BASE_AFFIX_H
 
 #include "base/buf.h"
 
+#include <strings.h>
+
 static inline bool text_starts_with(const char *text, const char *prefix)
 {
 	return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static inline bool text_starts_with_nocase(const char *text, const char *prefix)
+{
+	return strncasecmp(text, prefix, strlen(prefix)) == 0;
 }
 
 static inline bool text_ends_with(const char *text, const char *suffix)

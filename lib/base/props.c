@@ -1,6 +1,7 @@
 #include "props.h"
 
 #include "buf.h"
+#include "hex.h"
 #include "limits.h"
 #include "mem.h"
 #include "text_file.h"
@@ -102,13 +103,11 @@ static int props_hex4(const char *text, size_t left, uint32_t *code)
 		return E_MALFORMED;
 	*code = 0;
 	for (int i = 0; i < 4; i++) {
-		const char *digits = "0123456789abcdef", *found;
-		char c = text[i] >= 'A' && text[i] <= 'F' ? (char)(text[i] + 32) : text[i];
+		int digit = hex_digit(text[i]);
 
-		found = c ? strchr(digits, c) : NULL;
-		if (!found)
+		if (digit < 0)
 			return E_MALFORMED;
-		*code = *code << 4 | (uint32_t)(found - digits);
+		*code = *code << 4 | (uint32_t)digit;
 	}
 	return 0;
 }

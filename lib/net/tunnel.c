@@ -1,5 +1,6 @@
 #include "net/tunnel.h"
 
+#include "base/affix.h"
 #include "base/java_string.h"
 #include "base/mem.h"
 
@@ -73,7 +74,7 @@ int tunnel_parse_proxy(struct tunnel *t, const char *text, struct arena *arena, 
 	if (strchr(text, '@'))
 		return err_set(err, E_INVALID, "proxy authentication is not supported");
 	for (size_t i = 0; i < ARRAY_LEN(schemes); i++)
-		if (strncasecmp(text, schemes[i], strlen(schemes[i])) == 0)
+		if (text_starts_with_nocase(text, schemes[i]))
 			address = text + strlen(schemes[i]);
 	/* A bare number is the argument of ssh -D, which a resolver would take for an address. */
 	if (!address[strspn(address, "0123456789")] ||

@@ -1,12 +1,11 @@
 #define SAY_PLACE "object"
 #include "object/object_int.h"
 
+#include "base/affix.h"
 #include "base/env.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "http/text.h"
-
-#include <strings.h>
 
 #define SCHEME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+"
 
@@ -46,9 +45,9 @@ int object_store_open(struct object_store **out, const char *url,
 		options = &defaults;
 	if (!object_is_url(url))
 		rc = object_directory_open(out, url, options, err);
-	else if (strncasecmp(url, "s3://", strlen("s3://")) == 0)
+	else if (text_starts_with_nocase(url, "s3://"))
 		rc = s3_open(out, url + strlen("s3://"), options, err);
-	else if (strncasecmp(url, "file://", strlen("file://")) == 0)
+	else if (text_starts_with_nocase(url, "file://"))
 		rc = open_file_url(out, url + strlen("file://"), options, err);
 	else
 		rc = err_set(

@@ -2,6 +2,7 @@
 #include "object/s3_int.h"
 
 #include "auth/credential.h"
+#include "base/affix.h"
 #include "base/mem.h"
 
 #include <stdio.h>
@@ -180,7 +181,7 @@ static int set_endpoint(struct s3 *s3, const char *url, struct err *err)
 
 	const char *host = url + strlen(s3->scheme);
 
-	if (strncasecmp(url, s3->scheme, strlen(s3->scheme)) != 0 || !*host || *host == '/' ||
+	if (!text_starts_with_nocase(url, s3->scheme) || !*host || *host == '/' ||
 	    strpbrk(host, "@?# \t\r\n"))
 		return err_set(
 			err, E_INVALID,

@@ -2,6 +2,7 @@
 #include "cmd/connect/rest/settings.h"
 
 #include "auth/jaas.h"
+#include "base/affix.h"
 #include "base/host_port.h"
 #include "base/say.h"
 #include "base/text_list.h"
@@ -36,11 +37,6 @@ static const struct config_def https_keys[] = {
 	{0},
 };
 
-static bool has_prefix(const char *text, const char *prefix)
-{
-	return strncasecmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static const char *props_setting(const void *props, const char *name)
 {
 	return props_get(props, name);
@@ -63,8 +59,8 @@ static int listener_parse(struct rest_listener *l, const char *url, struct arena
 	l->url = url;
 	l->host = str_dup(arena, parts.host).data;
 	l->port = (uint16_t)parts.port;
-	l->is_https = has_prefix(url, "https://");
-	if (!l->is_https && !has_prefix(url, "http://"))
+	l->is_https = text_starts_with_nocase(url, "https://");
+	if (!l->is_https && !text_starts_with_nocase(url, "http://"))
 		return err_set(err, E_INVALID,
 			       "Listener protocol must be either \"http\" or \"https\": %s", url);
 	return 0;
@@ -112,7 +108,7 @@ static int listener_read_tls(struct rest_listener *l, const struct props *props,
 
 	props_init(&own);
 	for (size_t i = 0; i < props->count; i++)
-		if (has_prefix(props->items[i].key, prefix))
+		if (text_starts_with_nocase(props->items[i].key, prefix))
 			props_set(&own, props->items[i].key + strlen(prefix),
 				  props->items[i].value);
 	rc = listener_configure_tls(l, own.count > 0 ? &own : props, arena, err);
@@ -246,7 +242,8 @@ static int settings_read_headers(struct rest_settings *s, const char *rules, str
 		const char *colon = strchr(rule, ':');
 		struct str name;
 
-		if (!colon || !(has_prefix(rule, "add ") || has_prefix(rule, "set ")))
+		if (!colon || !(text_starts_with_nocase(rule, "add ") ||
+				text_starts_with_nocase(rule, "set ")))
 			return err_set(err, E_INVALID,
 				       "response.http.headers.config: '%s' is not "
 				       "'add NAME: VALUE' or 'set NAME: VALUE'",

@@ -1,9 +1,10 @@
 #include "cmd/connect/worker/trust.h"
 
+#include "base/affix.h"
+
 #include "client/config/config.h"
 
 #include <string.h>
-#include <strings.h>
 
 bool trust_is_allowed(const struct props *worker, const char *key, const char *value)
 {
@@ -92,7 +93,7 @@ static const char *trust_inherited(const struct props *worker, const struct prop
 /* As client_config_set() does, this ignores leading blanks and case. */
 static bool value_starts_with(const char *value, const char *prefix)
 {
-	return value && strncasecmp(value + strspn(value, " \t"), prefix, strlen(prefix)) == 0;
+	return value && text_starts_with_nocase(value + strspn(value, " \t"), prefix);
 }
 
 enum trust_exposure trust_exposure(const struct props *worker, const struct props *client,

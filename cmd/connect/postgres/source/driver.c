@@ -2,10 +2,10 @@
  * the parameter NAME means in a JDBC URL. */
 #include "cmd/connect/postgres/source/config.h"
 
+#include "base/affix.h"
+
 #include "cmd/connect/connector.h"
 #include "cmd/connect/postgres/jdbc_url.h"
-
-#include <strings.h>
 
 #define EMPTY_URL "jdbc:postgresql:"
 
@@ -55,8 +55,7 @@ static enum effect effect_of(const char *prefix, const char *name, const char *v
 	if (is_login(name))
 		return is_shared ? UNRELATED : REFUSED;
 	if (!jdbc_url_knows(name))
-		return is_shared && strncasecmp(name, "ssl", strlen("ssl")) != 0 ? UNRELATED
-										 : IGNORED;
+		return is_shared && !text_starts_with_nocase(name, "ssl") ? UNRELATED : IGNORED;
 	if (is_implemented(name, value, arena))
 		return APPLIED;
 	/* Unlike in a URL, a service cannot choose the server here. */
