@@ -50,6 +50,8 @@ service_works()
 	system rpm --verify --nodeps kavka
 	grep -x 'ExecStart=/usr/bin/kavka broker /etc/kavka/server.properties' \
 		"$ROOT/usr/lib/systemd/system/kavka-broker.service"
+	grep -x Type=notify "$ROOT/usr/lib/systemd/system/kavka-broker.service"
+	grep -x TimeoutStartSec=infinity "$ROOT/usr/lib/systemd/system/kavka-broker.service"
 	system ldd /usr/bin/kavka | grep lib/kavka/libisal
 	service_works
 

@@ -364,6 +364,17 @@ static void test_without_elr_the_report_is_awaited(void **state UNUSED)
 	assert_int_equal(partition("t", 0)->leader, 4);
 }
 
+static void test_a_sole_replica_never_waits(void **state UNUSED)
+{
+	three_brokers();
+	assert_int_equal(create_manual("t", (int32_t[]){2}, 1), 0);
+	heartbeat(2, true, true);
+	incarnation++;
+	assert_int_equal(add_broker(2, "b"), 0);
+	report_committed(2, 0, 0, 50, 100);
+	assert_int_equal(partition("t", 0)->leader, 2);
+}
+
 static void test_without_elr_a_sole_replica_never_waits(void **state UNUSED)
 {
 	disable_elr();
@@ -833,6 +844,7 @@ int main(void)
 		TEST(test_without_elr_the_wait_is_bounded),
 		TEST(test_without_elr_a_requested_election_ends_the_wait),
 		TEST(test_without_elr_the_report_is_awaited),
+		TEST(test_a_sole_replica_never_waits),
 		TEST(test_without_elr_a_sole_replica_never_waits),
 		TEST(test_alter_partition),
 		TEST(test_reassignment),
