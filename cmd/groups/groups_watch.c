@@ -345,6 +345,8 @@ static bool watch_look(struct watch *w, bool is_first, int *rc, struct err *err)
 	else
 		watch_forget_lags(w);
 	watch_show(w);
+	for (unsigned i = 0; is_first && !w->on_screen && i < w->count; i++)
+		groups_report_acknowledged(w->g, &w->views[i]);
 	return print_flush() < 0;
 }
 

@@ -85,6 +85,8 @@ count_is()
 	[[ $output != *acknowledged* ]]
 	run -0 --separate-stderr "$KAVKA_BIN" groups describe "$T" --age -b "$BROKER"
 	err_has "may include acknowledged records"
+	"$KAVKA_BIN" groups describe "$T" --age --watch -b "$BROKER" 2>&1 |
+		timeout 60 grep -q "may include acknowledged records"
 	run -0 --separate-stderr "$KAVKA_BIN" groups peek "$T" -b "$BROKER"
 	err_has "may include acknowledged records"
 }
