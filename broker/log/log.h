@@ -472,7 +472,7 @@ MUST_USE int log_move_start(struct log *log, int64_t offset, struct err *err);
 /* The same for a follower or raft: only bounded by the log end. */
 MUST_USE int log_follow_start(struct log *log, int64_t offset, struct err *err);
 /* Makes the log start survive a crash of the process, without a sync. Call it before a deletion is
- * acknowledged. Only warns on a disk that has no room even for an empty file. */
+ * acknowledged. If the disk has no room even for an empty file, logs a warning and returns 0. */
 MUST_USE int log_mark_start(struct log *log, struct err *err);
 
 /* ---- Syncing --------------------------------------------------------------------------------- */

@@ -136,10 +136,10 @@ static int raft_advise(const struct raft *r, int rc, struct err *err)
 			       err_message(&cause), r->dir);
 	return err_set(err, rc,
 		       "%s (if other voters are a majority, move %s and meta.properties out of "
-		       "their log directory and replace this one with kavka storage format "
-		       "--ignore-formatted; otherwise restore a backup, or run kavka storage "
-		       "recover-quorum, which keeps what is readable; see \"Corrupt metadata\" in "
-		       "man kavka-storage)",
+		       "their log directory and replace this voter with kavka storage format "
+		       "--ignore-formatted, adding --no-initial-controllers in a dynamic quorum; "
+		       "otherwise restore a backup, or run kavka storage recover-quorum, which "
+		       "keeps what is readable; see \"Corrupt metadata\" in man kavka-storage)",
 		       err_message(&cause), r->dir);
 }
 

@@ -353,9 +353,10 @@ static void follow_learns_start(struct partition *p, int64_t leader_start_offset
 	p->follow->state = FOLLOW_FETCHES;
 	if (leader_start_offset <= log_end_offset(p->log)) {
 		follow_delay(p); /* in range by now, or never: no haste */
+		if (!partition_is_stale(p))
+			return;
 		/* A rebuild begins at the log start. */
-		rc = partition_is_stale(p) ? log_follow_start(p->log, leader_start_offset, &err)
-					   : 0;
+		rc = log_follow_start(p->log, leader_start_offset, &err);
 		if (rc == 0)
 			rc = log_mark_start(p->log, &err);
 		if (rc < 0)

@@ -455,7 +455,7 @@ replace_controller()
 	cluster_start static 3
 	node_end TERM 1
 	: >"$METADATA/quorum-state"
-	refuses_with "replace this one with kavka storage format"
+	refuses_with "replace this voter with kavka storage format --ignore-formatted"
 	replace_controller
 	starts_intact 1
 
@@ -598,7 +598,7 @@ follow_advice()
 	follow_advice 3
 	node_end TERM 1
 	printf damage | dd of="$segment" bs=1 seek=70 conv=notrunc
-	refuses_with "replace this one with kavka storage format"
+	refuses_with "replace this voter with kavka storage format --ignore-formatted"
 	replace_controller
 	starts_intact 1
 }
