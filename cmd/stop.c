@@ -5,6 +5,7 @@
  * roles come from its config file and from its options, which take precedence. */
 #include "cmd/cli/command.h"
 
+#include "base/affix.h"
 #include "base/os/process.h"
 #include "base/props.h"
 #include "output/print.h"
@@ -241,7 +242,7 @@ static int stop_signal(void)
 
 	if (!name || !*name)
 		return SIGTERM;
-	if (strncasecmp(name, "SIG", 3) == 0)
+	if (text_starts_with_nocase(name, "SIG"))
 		name += 3;
 	for (size_t i = 0; i < ARRAY_LEN(signals); i++)
 		if (strcasecmp(name, signals[i].name) == 0 ||

@@ -1,5 +1,6 @@
 #include "config_support.h"
 
+#include "base/affix.h"
 #include "base/os/libc.h"
 #include "config_int.h"
 
@@ -63,8 +64,7 @@ static int restriction_check(const struct restriction *r, const struct config_de
 	if (!text || !*text)
 		return 0;
 	for (const struct supported *s = r->values; s->value; s++) {
-		if (mechanism && s->mechanism &&
-		    strncasecmp(mechanism, s->mechanism, strlen(s->mechanism)) != 0)
+		if (mechanism && s->mechanism && !text_starts_with_nocase(mechanism, s->mechanism))
 			continue;
 		if (strcasecmp(text, s->value) == 0)
 			return 0;

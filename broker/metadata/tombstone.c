@@ -4,8 +4,6 @@
 #include "base/mem.h"
 #include "metadata/delta.h"
 
-#include <strings.h>
-
 /* Of a deleted topic's tombstone, in records: three months of an idle quorum. Objects that could
  * not be deleted until then remain. */
 #define AGE_MAX ((int64_t)1 << 24)
@@ -22,7 +20,7 @@ bool image_config_is_tiered(const struct image_config *config)
 	if (str_is_null(value) || config->type != CONFIG_RESOURCE_TOPIC)
 		return false;
 	value = java_trim(value);
-	return value.len == strlen("true") && strncasecmp(value.data, "true", value.len) == 0;
+	return str_is_nocase(value, "true");
 }
 
 int64_t image_tombstone_offset(const struct image *image, struct uuid topic_id)

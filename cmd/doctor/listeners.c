@@ -2,6 +2,7 @@
  * tunnel option helps if not. */
 #include "cmd/doctor/doctor_int.h"
 
+#include "base/affix.h"
 #include "client/admin/identity.h"
 #include "output/escape.h"
 
@@ -21,8 +22,8 @@ static bool bootstrap_is_loopback(const struct doctor *d)
 {
 	const char *list = client_config_str(d->config, CC_BOOTSTRAP_SERVERS);
 
-	return list && (strncasecmp(list, "localhost", 9) == 0 || strncmp(list, "127.", 4) == 0 ||
-			strncmp(list, "[::1]", 5) == 0);
+	return list && (text_starts_with_nocase(list, "localhost") ||
+			strncmp(list, "127.", 4) == 0 || strncmp(list, "[::1]", 5) == 0);
 }
 
 static void check_listener(struct doctor *d, struct doctor_broker *b)

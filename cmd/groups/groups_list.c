@@ -8,7 +8,6 @@
 #include "output/print.h"
 
 #include <string.h>
-#include <strings.h>
 
 /* The next word of a list with commas, blanks around it dropped; false at the end. */
 static bool word_next(const char **list, struct str *word)
@@ -23,17 +22,12 @@ static bool word_next(const char **list, struct str *word)
 	return true;
 }
 
-static bool word_is(struct str a, struct str b)
-{
-	return a.len == b.len && strncasecmp(a.data, b.data, a.len) == 0;
-}
-
 static bool word_is_in(const char *list, struct str word)
 {
 	struct str next;
 
 	while (word_next(&list, &next)) {
-		if (word_is(next, word))
+		if (str_eq_nocase(next, word))
 			return true;
 	}
 	return false;

@@ -2,11 +2,11 @@
 #include "auth/bearer_int.h"
 
 #include "auth/assertion.h"
+#include "base/affix.h"
 #include "base/redact.h"
 #include "base/say.h"
 
 #include <string.h>
-#include <strings.h>
 #include <sys/stat.h>
 
 struct endpoint {
@@ -50,7 +50,7 @@ static bool endpoint_has_ca(const struct endpoint *e)
 {
 	const struct bearer_endpoint *c = &e->config;
 
-	return (c->ca_location || c->ca_pem) && strncasecmp(c->url, "https:", 6) == 0 &&
+	return (c->ca_location || c->ca_pem) && text_starts_with_nocase(c->url, "https:") &&
 	       !jaas_option(&e->jaas, STR_LIT("ssl.truststore.location")) &&
 	       !jaas_option(&e->jaas, STR_LIT("ssl.truststore.certificates"));
 }

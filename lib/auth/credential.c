@@ -1,6 +1,7 @@
 #define SAY_PLACE "auth"
 #include "auth/credential.h"
 
+#include "base/affix.h"
 #include "base/clock.h"
 #include "base/java_property.h"
 #include "base/redact.h"
@@ -12,7 +13,6 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 /* The default of sasl.login.refresh.window.factor. */
 #define REFRESH_PERCENT 80
@@ -84,7 +84,7 @@ static const char *store_option(const void *jaas, const char *name)
 int credential_stores(const struct jaas *jaas, struct http_request *request, struct arena *arena,
 		      struct err *err)
 {
-	if (!jaas || strncasecmp(request->url, "https:", 6) != 0)
+	if (!jaas || !text_starts_with_nocase(request->url, "https:"))
 		return 0;
 
 	struct tls_options options = tls_options_of_stores(store_option, jaas);

@@ -7,7 +7,6 @@
 #include "wire/base64.h"
 
 #include <string.h>
-#include <strings.h>
 
 #define ITERATIONS_MIN 4096
 #define NONCE_BYTES 18
@@ -68,7 +67,7 @@ static bool scram_extensions(struct str message, bool *is_token)
 		if (!scram_take(&message, "=", SCRAM_VALUE, &value))
 			return false;
 		if (str_is(name, "tokenauth"))
-			*is_token = value.len == 4 && strncasecmp(value.data, "true", 4) == 0;
+			*is_token = str_is_nocase(value, "true");
 	}
 	return true;
 }

@@ -4,8 +4,6 @@
 
 #include "base/buf.h"
 
-#include <strings.h>
-
 static inline bool text_starts_with(const char *text, const char *prefix)
 {
 	return strncmp(text, prefix, strlen(prefix)) == 0;

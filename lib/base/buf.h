@@ -12,6 +12,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <string.h>
+#include <strings.h>
 
 struct buf {
 	atomic_uint ref_count;	/* any thread, atomic */
@@ -68,6 +69,14 @@ static inline bool str_eq(struct str a, struct str b)
 static inline bool str_is(struct str a, const char *text)
 {
 	return str_eq(a, str_of(text));
+}
+static inline bool str_eq_nocase(struct str a, struct str b)
+{
+	return a.len == b.len && (a.len == 0 || strncasecmp(a.data, b.data, a.len) == 0);
+}
+static inline bool str_is_nocase(struct str a, const char *text)
+{
+	return str_eq_nocase(a, str_of(text));
 }
 int str_cmp(struct str a, struct str b);		/* bytewise, a prefix sorts first */
 /* For qsort() and bsearch(): of strs, or of structs that begin with one. */

@@ -83,8 +83,7 @@ static struct csv_column *csv_find(struct csv_records *r, struct str name, const
 
 		if (str_eq(c->name, name))
 			return c;
-		if (!similar && c->name.len == name.len &&
-		    strncasecmp(c->name.data, name.data, name.len) == 0)
+		if (!similar && str_eq_nocase(c->name, name))
 			similar = c;
 	}
 	if (similar)
@@ -284,12 +283,10 @@ static void csv_note_type(struct csv_records *r, const struct csv_row *row, size
 
 static bool csv_write_boolean(struct out *out, struct str text)
 {
-	bool is_true =
-		str_is(text, "1") || (text.len == 4 && strncasecmp(text.data, "true", 4) == 0);
+	bool is_true = str_is(text, "1") || str_is_nocase(text, "true");
 
 	out_text(out, is_true ? "true" : "false");
-	return is_true || str_is(text, "0") ||
-	       (text.len == 5 && strncasecmp(text.data, "false", 5) == 0);
+	return is_true || str_is(text, "0") || str_is_nocase(text, "false");
 }
 
 static bool csv_is_inferred(enum csv_type type)

@@ -3,6 +3,7 @@
  * last of these calls, so it waits in the struct http_call until then. */
 #include "http/server_int.h"
 
+#include "base/affix.h"
 #include "base/mem.h"
 
 #include <stdlib.h>
@@ -159,11 +160,11 @@ static enum MHD_Result framing_visit(void *ctx, enum MHD_ValueKind kind UNUSED, 
 	static const char coding[] = "Transfer-Encoding", length[] = "Content-Length";
 	struct framing *f = ctx;
 
-	if (strncasecmp(name, coding, strlen(coding)) == 0) {
+	if (text_starts_with_nocase(name, coding)) {
 		f->header_count++;
 		f->is_invalid |=
 			name[strlen(coding)] || !value || strcasecmp(value, "chunked") != 0;
-	} else if (strncasecmp(name, length, strlen(length)) == 0) {
+	} else if (text_starts_with_nocase(name, length)) {
 		f->header_count++;
 		f->is_invalid |= name[strlen(length)] != '\0';
 	}

@@ -1,5 +1,6 @@
 #include "http/client_int.h"
 
+#include "base/affix.h"
 #include "base/clock.h"
 #include "base/java_string.h"
 #include "base/java_property.h"
@@ -13,7 +14,6 @@
 
 #include <pthread.h>
 #include <stdlib.h>
-#include <strings.h>
 #include <unistd.h>
 
 #define PROTOCOLS "http,https"
@@ -514,9 +514,9 @@ int http_fetch(const struct http_request *request, struct out *body, struct err 
 	struct http_client client = {0};
 	struct http_result result = {0};
 
-	if (strncasecmp(url, "file://", 7) == 0)
+	if (text_starts_with_nocase(url, "file://"))
 		return fetch_file(url + 7, body, err);
-	if (strncasecmp(url, "file:/", 6) == 0)
+	if (text_starts_with_nocase(url, "file:/"))
 		return fetch_file(url + 5, body, err);
 	limited.timeout_ms = FETCH_TIMEOUT_MS;
 	if (limited.connect_timeout_ms == 0)

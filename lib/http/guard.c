@@ -1,5 +1,6 @@
 #include "http/guard.h"
 
+#include "base/affix.h"
 #include "base/buf.h"
 #include "base/host_port.h"
 #include "wire/base64.h"
@@ -70,7 +71,7 @@ bool http_guard_basic(struct arena *arena, const char *header, const struct prop
 	struct slice pair;
 	char *name, *colon;
 
-	if (!header || strncasecmp(header, "Basic ", 6) != 0 ||
+	if (!header || !text_starts_with_nocase(header, "Basic ") ||
 	    base64_decode(arena, str_of(header + 6), &pair) < 0)
 		return false;
 	name = arena_strndup(arena, (const char *)pair.data, pair.len);

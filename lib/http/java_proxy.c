@@ -1,5 +1,6 @@
 #include "http/java_proxy.h"
 
+#include "base/affix.h"
 #include "base/host_port.h"
 #include "base/java_property.h"
 #include "http/text.h"
@@ -71,7 +72,7 @@ const char *java_proxy_for(const char *url, struct arena *arena)
 		const char *prefix, *scheme, *default_port;
 	} http = {"http.proxy", "http", "80"}, https = {"https.proxy", "http", "443"},
 	  socks = {"socksProxy", "socks5h", "1080"};
-	const struct proxy_kind *kind = strncasecmp(url, "https:", 6) == 0 ? &https : &http;
+	const struct proxy_kind *kind = text_starts_with_nocase(url, "https:") ? &https : &http;
 
 	if (!proxy_property(kind->prefix, "Host", arena))
 		kind = &socks;

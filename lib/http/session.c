@@ -1,6 +1,7 @@
 #define SAY_PLACE "http"
 #include "http/session.h"
 
+#include "base/affix.h"
 #include "base/clock.h"
 #include "base/host_port.h"
 #include "base/mem.h"
@@ -85,7 +86,7 @@ static bool address_parse(struct arena *arena, struct address *a, const char *te
 	url = arena_strndup(arena, text, len);
 	if (!strstr(url, "://"))
 		url = arena_printf(arena, "http://%s", url);
-	if (strncasecmp(url, "http://", 7) != 0 && strncasecmp(url, "https://", 8) != 0)
+	if (!text_starts_with_nocase(url, "http://") && !text_starts_with_nocase(url, "https://"))
 		return false;
 	a->url = url;
 	address_take_user(arena, a);
@@ -236,7 +237,7 @@ static const char *urls_next_canonical(const char **list, struct arena *arena)
 	if (str_is(parts.host, "127.0.0.1") || str_is(parts.host, "::1"))
 		parts.host = STR_LIT("localhost");
 	if (parts.port <= 0)
-		parts.port = strncasecmp(a.url, "https:", 6) == 0 ? 443 : 80;
+		parts.port = text_starts_with_nocase(a.url, "https:") ? 443 : 80;
 	return arena_printf(arena, "%.*s:%d%s", STR(parts.host), parts.port,
 			    authority + authority_len);
 }
@@ -278,7 +279,7 @@ static const char *proxy_setting(const char *url, struct arena *arena)
 						"ALL_PROXY", NULL};
 	const char *host = strstr(url, "://") + 3;
 	const char *exempt = getenv(getenv("no_proxy") ? "no_proxy" : "NO_PROXY");
-	const char *const *names = strncasecmp(url, "https:", 6) == 0 ? for_https : for_http;
+	const char *const *names = text_starts_with_nocase(url, "https:") ? for_https : for_http;
 
 	if (exempt &&
 	    (strcmp(exempt, "*") == 0 || memmem(exempt, strlen(exempt), host, strcspn(host, ":/"))))

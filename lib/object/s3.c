@@ -6,7 +6,6 @@
 #include "base/mem.h"
 
 #include <stdio.h>
-#include <strings.h>
 
 #define DNS_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789-"
 #define BUCKET_CHARACTERS DNS_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZ._"
@@ -174,7 +173,7 @@ static int set_location(struct s3 *s3, const char *location, struct err *err)
 
 static int set_endpoint(struct s3 *s3, const char *url, struct err *err)
 {
-	s3->scheme = url && strncasecmp(url, "http:", 5) == 0 ? "http://" : "https://";
+	s3->scheme = url && text_starts_with_nocase(url, "http:") ? "http://" : "https://";
 	s3->base_path = "";
 	if (!url)
 		return 0;

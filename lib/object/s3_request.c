@@ -20,7 +20,6 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
-#include <strings.h>
 
 /* A page of 1000 keys of the greatest length, percent-encoded, has under 4 MiB. */
 #define XML_BYTES_MAX ((size_t)8 << 20)
@@ -257,8 +256,7 @@ static void stream_header(void *ctx, struct str name, struct str value)
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(wanted); i++) {
-		if (name.len == strlen(wanted[i].name) &&
-		    strncasecmp(name.data, wanted[i].name, name.len) == 0)
+		if (str_is_nocase(name, wanted[i].name))
 			*wanted[i].value = str_dup(&r->arena, value).data;
 	}
 }

@@ -6,7 +6,6 @@
 #include "pattern/filter.h"
 
 #include <errno.h>
-#include <strings.h>
 
 #define LISTENER_PREFIX "listener.name."
 #define SEGMENT_BYTES_MIN 1048576 /* since Kafka 4.0 */
@@ -139,9 +138,7 @@ bool diff_value_equals(const struct spec_config *present, struct str wanted)
 	if (str_eq(value, wanted))
 		return true;
 	switch (present->type) {
-	case CONFIG_TYPE_BOOLEAN:
-		return value.len == wanted.len &&
-		       strncasecmp(value.data, wanted.data, value.len) == 0;
+	case CONFIG_TYPE_BOOLEAN: return str_eq_nocase(value, wanted);
 	case CONFIG_TYPE_INT:
 	case CONFIG_TYPE_SHORT:
 	case CONFIG_TYPE_LONG:

@@ -5,7 +5,6 @@
 #include "base/utf8.h"
 
 #include <ctype.h>
-#include <strings.h>
 
 /* Longer integers are quoted, because tools that read numbers as doubles would round them. */
 #define WRITE_DIGITS_MAX 15
@@ -69,8 +68,7 @@ static bool write_is_plain(struct str text)
 			return false;
 	}
 	for (size_t i = 0; i < ARRAY_LEN(keywords); i++)
-		if (text.len == strlen(keywords[i]) &&
-		    strncasecmp(text.data, keywords[i], text.len) == 0)
+		if (str_is_nocase(text, keywords[i]))
 			return false;
 	return true;
 }

@@ -6,16 +6,9 @@
 #include "base/mem.h"
 #include "client/admin/admin.h"
 
-#include <strings.h>
-
 #define OFFSETS_TOPIC "__consumer_offsets"
 /* Bounds the memory for responses that have every partition for every group. */
 #define NAMED_OFFSETS_MAX ((size_t)50000)
-
-static bool state_is(struct str state, const char *name)
-{
-	return state.len == strlen(name) && strncasecmp(state.data, name, state.len) == 0;
-}
 
 int group_list_add(struct group_list *list, struct client *client, struct arena *arena,
 		   struct err *err)
@@ -42,8 +35,8 @@ int group_list_add(struct group_list *list, struct client *client, struct arena 
 		list->items[list->count++] = (struct listed_group){
 			.name = g->id,
 			/* Brokers before Kafka 2.6 list no state. */
-			.has_members = g->state.len > 0 && !state_is(g->state, "Empty") &&
-				       !state_is(g->state, "Dead"),
+			.has_members = g->state.len > 0 && !str_is_nocase(g->state, "Empty") &&
+				       !str_is_nocase(g->state, "Dead"),
 			.is_share = g->type == GROUP_SHARE,
 		};
 	}

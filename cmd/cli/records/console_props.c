@@ -1,5 +1,6 @@
 #include "cmd/cli/records/console_props.h"
 
+#include "base/affix.h"
 #include "base/near.h"
 #include "base/say.h"
 #include "schema/plain.h"
@@ -237,7 +238,7 @@ void console_props_check_formatter(const struct props *props, const struct forma
 static bool protocol_ignores(const char *protocol, const char *key)
 {
 	if (strncmp(key, "sasl.", strlen("sasl.")) == 0)
-		return strncasecmp(protocol, "SASL", strlen("SASL")) != 0;
+		return !text_starts_with_nocase(protocol, "SASL");
 	/* With SASL_PLAINTEXT, TLS settings may be meant for a token endpoint. */
 	return strncmp(key, "ssl.", strlen("ssl.")) == 0 && strcasecmp(protocol, "PLAINTEXT") == 0;
 }

@@ -1,6 +1,7 @@
 /* StringConverter: any value as the text of Java's toString(). */
 #include "cmd/connect/convert/convert.h"
 
+#include "base/affix.h"
 #include "base/utf8.h"
 
 #include <errno.h>
@@ -136,7 +137,7 @@ static int string_decode(void *self, UNUSED struct str topic, struct str bytes, 
 
 static bool charset_is(const char *name, const char *utf_suffix)
 {
-	return strncasecmp(name, "UTF", 3) == 0 &&
+	return text_starts_with_nocase(name, "UTF") &&
 	       strcasecmp(name + 3 + (name[3] == '-'), utf_suffix) == 0;
 }
 

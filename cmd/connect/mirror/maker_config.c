@@ -9,8 +9,6 @@
 #include "cmd/connect/worker/obsolete_keys.h"
 #include "cmd/connect/worker/trust.h"
 
-#include <strings.h>
-
 #define BYTE_ARRAY_CONVERTER "org.apache.kafka.connect.converters.ByteArrayConverter"
 
 static const struct config_def maker_keys[] = {
@@ -278,7 +276,7 @@ static bool is_true(const char *value)
 {
 	struct str text = java_trim(str_of(value));
 
-	return text.len == 4 && strncasecmp(text.data, "true", 4) == 0;
+	return str_is_nocase(text, "true");
 }
 
 /* A flow that is not enabled still runs for its heartbeats, which the opposite one replicates. */
@@ -304,7 +302,7 @@ static bool flow_is_meant_to_replicate(const struct props *file, const struct ma
 
 	if (!enabled)
 		enabled = props_get(file, "enabled");
-	return enabled && strncasecmp(enabled, "true", 4) == 0;
+	return enabled && text_starts_with_nocase(enabled, "true");
 }
 
 static void flow_fini(struct maker_flow *flow)

@@ -1,6 +1,7 @@
 /* Cast, with the conversions of Java's numbers: integers wrap, and reals saturate. */
 #include "cmd/connect/transform/transform_int.h"
 
+#include "base/affix.h"
 #include "base/calendar.h"
 #include "base/decimal.h"
 #include "base/java_date.h"
@@ -8,7 +9,6 @@
 #include <ctype.h>
 #include <math.h>
 #include <stdlib.h>
-#include <strings.h>
 
 struct cast {
 	struct rewriter rewriter;
@@ -25,11 +25,6 @@ static const struct config_def cast_keys[] = {
 	{0},
 };
 
-static bool str_is_any_case(struct str text, const char *word)
-{
-	return text.len == strlen(word) && strncasecmp(text.data, word, text.len) == 0;
-}
-
 /* "field:type", or "type" with a null name. DATA_NULL: the type is not valid. */
 static enum data_type spec_parse(const char *item, struct str *name)
 {
@@ -38,7 +33,7 @@ static enum data_type spec_parse(const char *item, struct str *name)
 
 	*name = colon ? java_trim((struct str){item, (size_t)(colon - item)}) : STR_NULL;
 	for (enum data_type type = DATA_INT8; type <= DATA_STRING; type++)
-		if (str_is_any_case(type_name, data_type_name(type)))
+		if (str_is_nocase(type_name, data_type_name(type)))
 			return type;
 	return DATA_NULL;
 }
@@ -91,7 +86,7 @@ static bool real_parse(struct str text, enum data_type type, struct arena *arena
 
 	if (!is_word && !isdigit((uint8_t)*digits) && *digits != '.')
 		return false;
-	if (strncasecmp(digits, "0x", 2) == 0 && !strpbrk(digits, "pP"))
+	if (text_starts_with_nocase(digits, "0x") && !strpbrk(digits, "pP"))
 		return false;
 	*out = type == DATA_FLOAT32 ? strtof(copy, &end) : strtod(copy, &end);
 	if (end == copy)
@@ -106,7 +101,7 @@ static int cast_from_string(struct str text, struct data_value *out, struct aren
 	bool is_valid = true;
 
 	if (out->type == DATA_BOOLEAN)
-		out->boolean = str_is_any_case(text, "true");
+		out->boolean = str_is_nocase(text, "true");
 	else if (data_type_is_integer(out->type))
 		is_valid = java_parse_long(text, &out->integer) &&
 			   data_type_holds(out->type, out->integer);

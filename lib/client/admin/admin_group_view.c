@@ -4,7 +4,6 @@
 #include "client/offsets.h"
 
 #include <stdlib.h>
-#include <strings.h>
 
 const char *group_type_name(enum group_type type)
 {
@@ -22,7 +21,7 @@ enum group_type group_type_parse(struct str name)
 	for (int type = GROUP_CLASSIC; type < GROUP_TYPE_COUNT; type++) {
 		const char *text = group_type_name(type);
 
-		if (name.len == strlen(text) && strncasecmp(name.data, text, name.len) == 0)
+		if (str_is_nocase(name, text))
 			return type;
 	}
 	return name.len == 0 ? GROUP_CLASSIC : GROUP_UNKNOWN;

@@ -8,6 +8,7 @@
 #include "client/admin/admin.h"
 
 #include "auth/jaas.h"
+#include "base/affix.h"
 #include "client/admin/admin_alter.h"
 #include "client/admin/admin_configs.h"
 #include "client/admin/topics.h"
@@ -542,7 +543,7 @@ const char *rights_user(const struct client_config *cfg, struct arena *arena)
 
 	if (strcasecmp(protocol, "PLAINTEXT") == 0)
 		return "ANONYMOUS";
-	if (strncasecmp(protocol, "SASL", 4) == 0 && line &&
+	if (text_starts_with_nocase(protocol, "SASL") && line &&
 	    jaas_parse(line, arena, &jaas, NULL) == 0 && !jaas_option(&jaas, STR_LIT("tokenauth")))
 		user = jaas_option(&jaas, STR_LIT("username"));
 	return user ? user : "NAME";

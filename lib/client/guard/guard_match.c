@@ -9,7 +9,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 static struct str host_canonical(struct str host)
 {
@@ -20,11 +19,6 @@ static struct str host_canonical(struct str host)
 	return host;
 }
 
-static bool hosts_match(struct str a, struct str b)
-{
-	return a.len == b.len && strncasecmp(a.data, b.data, a.len) == 0;
-}
-
 /* `server` is part of a terminated string. What follows the digits of its port is ignored, so that
  * a typo such as "host:9092/" does not remove the protection. */
 static bool server_is(struct str server, const char *host, int32_t port)
@@ -32,7 +26,7 @@ static bool server_is(struct str server, const char *host, int32_t port)
 	struct host_port_parts parts = host_port_split_server(server);
 
 	return parts.port_text.len > 0 && strtol(parts.port_text.data, NULL, 10) == port &&
-	       hosts_match(host_canonical(parts.host), host_canonical(str_of(host)));
+	       str_eq_nocase(host_canonical(parts.host), host_canonical(str_of(host)));
 }
 
 bool guard_matches(struct client *c, const struct protection *p)

@@ -12,7 +12,6 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
-#include <strings.h>
 
 #define CONNECT "org.apache.kafka.connect.data."
 #define DEBEZIUM "io.debezium."
@@ -243,7 +242,7 @@ static bool source_type_is(const struct data_schema *schema, const char *name)
 
 	if (schema->type == DATA_ARRAY && type.len > 0 && type.data[0] == '_')
 		type = (struct str){type.data + 1, type.len - 1};
-	return type.len == strlen(name) && strncasecmp(type.data, name, type.len) == 0;
+	return str_is_nocase(type, name);
 }
 
 static const struct source_type *source_type_find(const struct jdbc_type *type,
