@@ -46,7 +46,8 @@ static void tell_state(struct doctor *d, const char *id, const struct group_view
 }
 
 /* The targets of `peek` are the partitions with a lag. */
-static void check_age(struct doctor *d, const char *id, struct peek *peek, bool is_lag_partial)
+static void check_age(struct doctor *d, const char *id, struct peek *peek, bool is_lag_partial,
+		      bool may_be_acknowledged)
 {
 	const struct peek_target *oldest = NULL, *unknown = NULL;
 	struct age max = {.has_unknown = is_lag_partial};
@@ -70,10 +71,11 @@ static void check_age(struct doctor *d, const char *id, struct peek *peek, bool 
 	figure_duration(text, max.known_ms / 1000);
 	if (oldest)
 		finding(d, LEVEL_INFO, "group", id, NULL,
-			"its oldest unread record is %s%s old: offset %" PRId64 " of %.*s-%d%s",
+			"its oldest unread record is %s%s old: offset %" PRId64 " of %.*s-%d%s%s",
 			max.has_unknown ? "at least " : "", text, oldest->first_offset,
 			STR(oldest->topic), oldest->partition,
-			oldest->is_blocked ? ", at or behind an open transaction" : "");
+			oldest->is_blocked ? ", at or behind an open transaction" : "",
+			may_be_acknowledged ? ", but it may have been acknowledged" : "");
 	if (unknown)
 		finding(d, LEVEL_INFO, "group", id, NULL,
 			"the age of its unread records in %.*s-%d is not known: %s",
@@ -119,6 +121,7 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 	int64_t worst = 0;
 	size_t count, lost = 0, counted = 0, unknown = 0;
 	struct peek peek = {.client = d->client, .mode = PEEK_NOT_ABORTED, .fails_fast = true};
+	bool may_be_acknowledged = false;
 	const char *where = "", *scope = finding_scope(d);
 	struct err err = {0};
 
@@ -146,11 +149,13 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 		counted += !lag.has_unknown && (at.committed >= 0 || lag.known > 0);
 		if (at.committed >= 0 && at.end >= 0)
 			lost += lag.removed > 0 || at.committed > at.end;
-		if (lag.known > 0)
+		if (lag.known > 0) {
 			peek.targets[peek.count++] =
 				(struct peek_target){.topic = p->topic,
 						     .partition = p->partition,
 						     .offset = MAX(at.committed, at.start)};
+			may_be_acknowledged |= lag_omits_acknowledged(at);
+		}
 		if (lag.known > worst) {
 			worst = lag.known;
 			where = arena_printf(&d->run->arena, ", most of it in %.*s-%d",
@@ -180,7 +185,7 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 		"%s%" PRId64 " records behind in %zu %spartition%s%s", unknown ? "at least " : "",
 		sum.known, counted, scope, counted == 1 ? "" : "s", where);
 	if (peek.count > 0)
-		check_age(d, id, &peek, unknown > 0);
+		check_age(d, id, &peek, unknown > 0, may_be_acknowledged);
 }
 
 void doctor_group(struct doctor *d, const char *id)

@@ -56,14 +56,16 @@ static int unread_run(struct groups *g, struct peek *peek, struct err *err)
 	return rc == E_INTERRUPTED ? 0 : rc;
 }
 
-/* The lag of a share group omits acknowledged records, but no API tells which they are. Apache's
- * broker reports the start offset from before the last acknowledgement, so the first may be one. */
 bool group_unread_is_inexact(const struct group_view *view)
 {
 	for (unsigned i = 0; view->type == GROUP_SHARE && i < view->partition_count; i++) {
 		const struct group_partition *p = &view->partitions[i];
+		const struct lag_offsets at = {.committed = p->committed,
+					       .start = p->start,
+					       .end = p->end,
+					       .share_lag = p->lag};
 
-		if (p->unread && p->lag < p->end - unread_offset(p))
+		if (p->unread && lag_omits_acknowledged(at))
 			return true;
 	}
 	return false;

@@ -26,6 +26,12 @@ group_from_beginning()
 		--add-config share.auto.offset.reset=earliest >/dev/null
 }
 
+# has_more_lines COUNT FILE
+has_more_lines()
+{
+	[ "$(wc -l <"$2")" -gt "$1" ]
+}
+
 # have_lines COUNT FILE...: the files have at least so many distinct lines.
 have_lines()
 {
@@ -73,22 +79,33 @@ count_is()
 	[[ $output == *"0 records behind"* && $output != *"out of range"* ]]
 }
 
-@test "share-consumer: peek and --age say when they may show acknowledged records" {
+@test "share-consumer: peek, --age and doctor say when they may show acknowledged records" {
 	seq 1 6 | put "$T"
 	group_from_beginning "$T"
 	share_consumer --topic "$T" --group "$T" --max-messages 6 --release
 	run -0 "$KAVKA_BIN" groups describe "$T" --age -b "$BROKER"
 	[[ $output != *acknowledged* ]]
+	run "$KAVKA_BIN" doctor --group "$T" -b "$BROKER"
+	[[ $output == *"oldest unread record"* && $output != *acknowledged* ]]
+	"$KAVKA_BIN" groups describe "$T" --age --watch=0.1 -b "$BROKER" >watched 2>notes 3>&- &
+	pid=$!
+	wait_for 30 test -s watched
+	[ ! -s notes ]
 	kafka-verifiable-share-consumer --bootstrap-server "$BROKER" --topic "$T" --group-id "$T" \
 		--max-messages 6 --acknowledgement-mode sync --ack-pattern release,accept,accept
 	run -0 "$KAVKA_BIN" groups describe "$T" -b "$BROKER"
 	[[ $output != *acknowledged* ]]
 	run -0 --separate-stderr "$KAVKA_BIN" groups describe "$T" --age -b "$BROKER"
 	err_has "may include acknowledged records"
-	"$KAVKA_BIN" groups describe "$T" --age --watch -b "$BROKER" 2>&1 |
-		timeout 60 grep -q "may include acknowledged records"
 	run -0 --separate-stderr "$KAVKA_BIN" groups peek "$T" -b "$BROKER"
 	err_has "may include acknowledged records"
+	run "$KAVKA_BIN" doctor --group "$T" -b "$BROKER"
+	[[ $output == *"oldest unread record"*"but it may have been acknowledged"* ]]
+	# The watch began before the acknowledgements, and notes them once.
+	wait_for 30 test -s notes
+	wait_for 30 has_more_lines "$(wc -l <watched)" watched
+	kill "$pid"
+	[ "$(grep -c "may be that of an acknowledged record" notes)" -eq 1 ]
 }
 
 @test "share-consumer: a new group begins with what is new" {
