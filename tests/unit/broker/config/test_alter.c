@@ -3,13 +3,7 @@
 #include "config/config.h"
 
 #include "base/mem.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <unistd.h>
-
-#include <cmocka.h>
+#include "unit/capture.h"
 #undef assert
 #include "base/check.h"
 
@@ -323,24 +317,19 @@ static void stored_values_without_effect_are_reported(void **state)
 		E("listener.name.x.plain.sasl.jaas.config", "Module required password=secret;"),
 		E("principal.builder.class", "com.example.Builder"), E("log.retention.ms", "5")};
 	struct config *c = load(NULL, NULL), *next;
-	int saved = dup(STDERR_FILENO);
-	FILE *log = tmpfile();
-	char text[1024] = "";
+	struct capture capture;
+	const char *text;
 
 	(void)state;
-	assert_non_null(log);
-	assert_true(dup2(fileno(log), STDERR_FILENO) >= 0);
+	capture_start(&capture);
 	next = config_with_dynamic(c, stored, ARRAY_LEN(stored), NULL, 0);
-	assert_true(dup2(saved, STDERR_FILENO) >= 0);
-	assert_true(pread(fileno(log), text, sizeof(text) - 1, 0) > 0);
+	text = capture_stop(&capture);
 	/* The broker's own connections use a dynamic JAAS line. */
 	assert_null(strstr(text, "sasl.jaas.config"));
 	assert_non_null(strstr(text, "principal.builder.class"));
 	assert_null(strstr(text, "secret"));
 	assert_null(strstr(text, "log.retention.ms"));
 	assert_int_equal(config_i64(next, CONFIG_LOG_RETENTION_MS), 5);
-	close(saved);
-	fclose(log);
 	config_unref(next);
 	config_unref(c);
 }

@@ -371,7 +371,7 @@ static void test_a_sole_replica_never_waits(void **state UNUSED)
 	heartbeat(2, true, true);
 	incarnation++;
 	assert_int_equal(add_broker(2, "b"), 0);
-	report_committed(2, 0, 0, 50, 100);
+	report(2, 1, 0, 50); /* outdated, so the log end is unknown */
 	assert_int_equal(partition("t", 0)->leader, 2);
 }
 

@@ -1,5 +1,6 @@
 /* If these fail, a crash brings deleted records back, or deletes others. */
 #include "log_fixture.h"
+#include "unit/capture.h"
 
 #define MARK "00000000000000000007.start.deleted"
 
@@ -65,12 +66,18 @@ static void test_deletion_needs_no_free_block(void **state)
 static void test_deletion_works_without_a_mark(void **state)
 {
 	struct fixture *f = *state;
+	struct capture capture;
 
 	assert_int_equal(log_follow_start(f->log, 8, NULL), 0);
 	f->fault = FAULT_RENAME;
 	f->fail_code = -ENOSPC;
 	f->fail_at = 1;
-	assert_int_equal(log_mark_start(f->log, NULL), 0);
+	capture_start(&capture);
+
+	int rc = log_mark_start(f->log, NULL);
+
+	assert_non_null(strstr(capture_stop(&capture), "can undo the deletion"));
+	assert_int_equal(rc, 0);
 	assert_int_equal(log_start_offset(f->log), 8);
 	assert_int_equal(file_size(f->path, MARK), 0);
 	f->fault = FAULT_NONE;
