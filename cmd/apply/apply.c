@@ -15,7 +15,7 @@
 
 struct apply_args {
 	struct cluster_args cluster;
-	struct selection_args selection;
+	struct spec_selection_args selection;
 	struct opt_list files;
 	bool dry_run, prune, yes, json, quiet;
 };

@@ -7,7 +7,7 @@
 
 #include "spec/spec.h"
 
-struct selection_args {
+struct spec_selection_args {
 	struct opt_list topics, sections;
 };
 
@@ -32,12 +32,12 @@ struct selection_args {
 	}
 
 /* Fills the query's sections and pattern. E_USAGE. */
-MUST_USE int selection_parse(const struct selection_args *args, struct arena *arena,
+MUST_USE int selection_parse(const struct spec_selection_args *args, struct arena *arena,
 			     struct spec_query *query, struct err *err);
 /* Names the items of --topic that match neither a topic nor a topic ACL of the spec, with
  * `has_json` also on stdout. Returns whether all match. */
-bool selection_check(const struct selection_args *args, struct run *run, const struct spec *spec,
-		     bool has_json);
+bool selection_check(const struct spec_selection_args *args, struct run *run,
+		     const struct spec *spec, bool has_json);
 
 /* Shows the library's progress on the progress line. */
 struct step_line {

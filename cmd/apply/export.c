@@ -10,7 +10,7 @@
 
 struct export_args {
 	struct cluster_args cluster;
-	struct selection_args selection;
+	struct spec_selection_args selection;
 	bool json, quiet;
 };
 

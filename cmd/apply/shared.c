@@ -14,7 +14,7 @@ static const char *selection_join(const struct opt_list *list, struct arena *are
 	return list->count > 0 ? joined.text : NULL;
 }
 
-int selection_parse(const struct selection_args *args, struct arena *arena,
+int selection_parse(const struct spec_selection_args *args, struct arena *arena,
 		    struct spec_query *query, struct err *err)
 {
 	const char *sections = selection_join(&args->sections, arena);
@@ -33,8 +33,8 @@ int selection_parse(const struct selection_args *args, struct arena *arena,
 	return 0;
 }
 
-bool selection_check(const struct selection_args *args, struct run *run, const struct spec *spec,
-		     bool has_json)
+bool selection_check(const struct spec_selection_args *args, struct run *run,
+		     const struct spec *spec, bool has_json)
 {
 	struct str *names =
 		arena_array(&run->arena, spec->topic_count + spec->acl_count, sizeof(*names));

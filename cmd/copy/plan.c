@@ -191,7 +191,7 @@ static void plan_drop_skipped(struct copying *c)
 }
 
 /* A dot makes a name a pattern, but the name of an existing topic means that topic alone. */
-static void plan_prefer_name(struct copying *c, const struct plan *m)
+static void plan_prefer_name(struct copying *c, const struct transfer_plan *m)
 {
 	struct str name = str_of(c->options.from), other = STR_NULL;
 	bool exists = false;
@@ -244,7 +244,7 @@ static bool plan_would_match(void *ctx, struct str name)
 }
 
 /* Warns of the sources that the listing has omitted because of ACLs. */
-static int plan_find_hidden(struct copying *c, const struct plan *all, struct err *err)
+static int plan_find_hidden(struct copying *c, const struct transfer_plan *all, struct err *err)
 {
 	struct arena *a = &c->session_arena;
 	struct hidden_topics hidden = {a, .matters = plan_would_match, .ctx = c};
@@ -273,7 +273,7 @@ static int plan_find_hidden(struct copying *c, const struct plan *all, struct er
 
 static int plan_sources(struct copying *c, struct err *err)
 {
-	struct plan all;
+	struct transfer_plan all;
 	size_t count = 0;
 	int rc = planner_list(c->source.client, c->pattern ? NULL : &c->name, &c->session_arena,
 			      &all, err);
@@ -548,7 +548,7 @@ static int plan_measure(struct copying *c, bool has_end, struct err *err)
 		.skips_unavailable = true,
 		.awaits_short_transactions = has_end && !c->retry.has_started,
 	};
-	struct plan plan = {.count = c->plan_count};
+	struct transfer_plan plan = {.count = c->plan_count};
 	int rc;
 
 	plan.topics = arena_array(&c->session_arena, plan.count + 1, sizeof(*plan.topics));

@@ -63,14 +63,15 @@ bool class_has_students(const struct lab *lab)
 	return lab->is_secure && access(lab_path(lab, ROSTER_FILE), F_OK) == 0;
 }
 
-int roster_load(struct roster *roster, const struct lab *lab, struct err *err)
+int roster_load(struct class_roster *roster, const struct lab *lab, struct err *err)
 {
 	const char *path = lab_path(lab, ROSTER_FILE);
 	struct arena *a = lab->arena;
 	struct props props;
 	int rc = 0;
 
-	*roster = (struct roster){arena_array(a, CLASS_STUDENTS_MAX, sizeof(struct student)), 0};
+	*roster = (struct class_roster){arena_array(a, CLASS_STUDENTS_MAX, sizeof(struct student)),
+					0};
 	props_init(&props);
 	if (class_has_students(lab))
 		rc = props_read(&props, path, err);
@@ -91,7 +92,7 @@ int roster_load(struct roster *roster, const struct lab *lab, struct err *err)
 	return rc;
 }
 
-static int roster_save(const struct roster *roster, const struct lab *lab, struct err *err)
+static int roster_save(const struct class_roster *roster, const struct lab *lab, struct err *err)
 {
 	struct out text;
 	int rc;
@@ -108,7 +109,7 @@ static int roster_save(const struct roster *roster, const struct lab *lab, struc
 	return rc;
 }
 
-static struct student *roster_find(const struct roster *roster, const char *user)
+static struct student *roster_find(const struct class_roster *roster, const char *user)
 {
 	for (unsigned i = 0; i < roster->count; i++)
 		if (strcmp(roster->students[i].user, user) == 0)
@@ -116,7 +117,7 @@ static struct student *roster_find(const struct roster *roster, const char *user
 	return NULL;
 }
 
-static bool user_is_taken(const struct roster *roster, const char *user)
+static bool user_is_taken(const struct class_roster *roster, const char *user)
 {
 	for (unsigned i = 0; i < SECURE_USER_COUNT; i++)
 		if (strcmp(secure_users[i], user) == 0)
@@ -140,8 +141,8 @@ static const char *student_prefix(struct arena *a, const struct student *student
 enum match_rule { MATCH_IDS, MATCH_PERSONAL_IDS, MATCH_NAME, MATCH_RULE_COUNT };
 
 /* Marks and returns the row's student, among those whom no other row has matched, or NULL. */
-static struct student *roster_match(struct roster *roster, struct props *stored, const char *name,
-				    struct class_ids ids, enum match_rule rule)
+static struct student *roster_match(struct class_roster *roster, struct props *stored,
+				    const char *name, struct class_ids ids, enum match_rule rule)
 {
 	for (unsigned i = 0; name && i < roster->count; i++) {
 		struct student *student = &roster->students[i];
@@ -159,7 +160,7 @@ static struct student *roster_match(struct roster *roster, struct props *stored,
 }
 
 /* Finds the students of the rows that have none yet, by the names `enrolled_as`. */
-static void roster_match_rows(struct roster *roster, struct props *stored,
+static void roster_match_rows(struct class_roster *roster, struct props *stored,
 			      const struct class_names *names, const char **enrolled_as,
 			      struct student **students)
 {
@@ -172,7 +173,7 @@ static void roster_match_rows(struct roster *roster, struct props *stored,
 
 /* Whether the unmatched students were enrolled from this misreading. A garbled name proves it. One
  * that has only lost a column may be another person's, so most of them must agree. */
-static bool roster_was_misread(const struct roster *roster, const struct class_names *names,
+static bool roster_was_misread(const struct class_roster *roster, const struct class_names *names,
 			       const char **misread)
 {
 	unsigned unmatched_count = 0, found_count = 0;
@@ -193,7 +194,7 @@ static bool roster_was_misread(const struct roster *roster, const struct class_n
 }
 
 /* Matches and renames the students who were enrolled in the wrong encoding. */
-static void roster_correct(struct roster *roster, struct props *stored,
+static void roster_correct(struct class_roster *roster, struct props *stored,
 			   const struct class_names *names, struct student **students)
 {
 	struct student **before = arena_memdup(&stored->arena, (void *)students,
@@ -210,7 +211,8 @@ static void roster_correct(struct roster *roster, struct props *stored,
 	}
 }
 
-static int roster_add(struct roster *roster, struct arena *a, const char *name, struct err *err)
+static int roster_add(struct class_roster *roster, struct arena *a, const char *name,
+		      struct err *err)
 {
 	const char *base = class_user_of(a, name, CLASS_ALL_SCRIPTS), *user = base;
 	char numbered[64];
@@ -233,7 +235,7 @@ static int roster_add(struct roster *roster, struct arena *a, const char *name, 
 }
 
 /* Adds the students who are new, and sets the ids of all in `stored`. Writes nothing. */
-static int roster_merge(struct roster *roster, struct props *stored, struct run *run,
+static int roster_merge(struct class_roster *roster, struct props *stored, struct run *run,
 			const struct class_names *names, struct err *err)
 {
 	struct student **students =
@@ -261,7 +263,7 @@ static int roster_merge(struct roster *roster, struct props *stored, struct run 
 }
 
 /* A student who has left keeps access, and one whose name was corrected now has two users. */
-static void roster_note_unlisted(const struct roster *roster, struct run *run)
+static void roster_note_unlisted(const struct class_roster *roster, struct run *run)
 {
 	const char *users = "";
 	unsigned count = 0;
@@ -279,7 +281,7 @@ static void roster_note_unlisted(const struct roster *roster, struct run *run)
 
 /* ---- Enrolment ---------------------------------------------------------------------------- */
 
-static int enrol_quotas(struct client *client, struct arena *a, const struct roster *added,
+static int enrol_quotas(struct client *client, struct arena *a, const struct class_roster *added,
 			struct err *err)
 {
 	struct alter_client_quotas_request *request = WIRE_NEW(a, alter_client_quotas_request);
@@ -328,7 +330,7 @@ int class_create_acls(struct client *client, struct arena *a, const struct acl *
 	return rc;
 }
 
-static int enrol_acls(struct client *client, struct arena *a, const struct roster *added,
+static int enrol_acls(struct client *client, struct arena *a, const struct class_roster *added,
 		      struct err *err)
 {
 	static const int8_t types[] = {ACL_TOPIC, ACL_GROUP, ACL_TRANSACTIONAL_ID};
@@ -359,7 +361,7 @@ static int enrol_acls(struct client *client, struct arena *a, const struct roste
 	return class_create_acls(client, a, acls, count, err);
 }
 
-static int enrol_users(struct client *client, struct arena *a, const struct roster *added,
+static int enrol_users(struct client *client, struct arena *a, const struct class_roster *added,
 		       struct err *err)
 {
 	struct alter_user_scram_credentials_request *request =
@@ -432,7 +434,8 @@ static int enrol_await(struct client *client, struct arena *a, const char *user,
 }
 
 /* Each request is idempotent. Users are created last, so that none can log in without quotas. */
-static int enrol_in_cluster(const struct lab *lab, const struct roster *added, struct err *err)
+static int enrol_in_cluster(const struct lab *lab, const struct class_roster *added,
+			    struct err *err)
 {
 	struct connection connection;
 	int rc = class_connect(&connection, lab, CLASS_ADMIN_TIMEOUT_MS, err);
@@ -453,7 +456,7 @@ static int enrol_in_cluster(const struct lab *lab, const struct roster *added, s
 	return rc;
 }
 
-static int enrol_files(const struct lab *lab, const struct roster *added, struct err *err)
+static int enrol_files(const struct lab *lab, const struct class_roster *added, struct err *err)
 {
 	struct class_login login = {.servers = lab_bootstrap(lab)};
 	const char *dir = lab_path(lab, "secure/students");
@@ -473,7 +476,7 @@ static int enrol_files(const struct lab *lab, const struct roster *added, struct
 int class_enrol(struct run *run, const struct lab *lab, const struct class_names *names,
 		unsigned *count, struct err *err)
 {
-	struct roster roster = {0}, added;
+	struct class_roster roster = {0}, added;
 	struct props ids;
 	int rc = class_lock(lab, err);
 	unsigned first;
@@ -492,7 +495,7 @@ int class_enrol(struct run *run, const struct lab *lab, const struct class_names
 	if (rc == 0)
 		roster_note_unlisted(&roster, run);
 	*count = roster.count;
-	added = (struct roster){roster.students + first, roster.count - first};
+	added = (struct class_roster){roster.students + first, roster.count - first};
 	if (rc < 0)
 		return rc;
 	if (added.count > 0)
@@ -520,7 +523,7 @@ int class_idle_student(const struct lab *lab, struct student *out, struct err *e
 			password ? arena_strdup(lab->arena, password) : password_new(lab->arena),
 	};
 	if (rc == 0 && !password) {
-		rc = enrol_in_cluster(lab, &(struct roster){out, 1}, err);
+		rc = enrol_in_cluster(lab, &(struct class_roster){out, 1}, err);
 		if (rc == 0)
 			rc = secure_write(path,
 					  arena_printf(lab->arena, "password=%s\n", out->password),
@@ -542,13 +545,13 @@ int class_open(struct lab *lab, struct run *run, const struct lab_args *args, st
 	return rc;
 }
 
-int class_choose(struct run *run, unsigned first_word, const struct lab *lab, struct roster *chosen,
-		 struct err *err)
+int class_choose(struct run *run, unsigned first_word, const struct lab *lab,
+		 struct class_roster *chosen, struct err *err)
 {
-	struct roster roster = {0};
+	struct class_roster roster = {0};
 	int rc = roster_load(&roster, lab, err);
 
-	*chosen = (struct roster){0};
+	*chosen = (struct class_roster){0};
 	if (rc < 0)
 		return rc;
 	if (roster.count == 0)
@@ -617,7 +620,7 @@ int class_enrol_preview(struct run *run, const struct lab *lab, const struct cla
 {
 	static const char *const titles[] = {"USER", "NAME", "ID", "EMAIL", "STATUS"};
 	struct arena *a = &run->arena;
-	struct roster roster;
+	struct class_roster roster;
 	struct props stored;
 	struct grid grid;
 	int rc = roster_load(&roster, lab, err);
@@ -663,7 +666,7 @@ static void invite_heading(const struct student *student)
 	out_fini(&name);
 }
 
-static int invite_print(struct run *run, const struct lab *lab, const struct roster *roster,
+static int invite_print(struct run *run, const struct lab *lab, const struct class_roster *roster,
 			enum output_format format, struct err *err)
 {
 	struct class_login login = {.servers = lab_bootstrap(lab)};
@@ -703,7 +706,7 @@ static int invite_print(struct run *run, const struct lab *lab, const struct ros
 int lab_invite_run(struct run *run, void *data)
 {
 	const struct lab_args *args = data;
-	struct roster roster = {0};
+	struct class_roster roster = {0};
 	enum output_format format;
 	struct err err = {0};
 	struct lab lab;
@@ -721,9 +724,9 @@ int lab_invite_run(struct run *run, void *data)
 /* The cluster comes first: if it refuses, the old password is still the one on the roster. */
 static int password_reset(const struct lab *lab, struct student *student, struct err *err)
 {
-	const struct roster changed = {student, 1};
+	const struct class_roster changed = {student, 1};
 	struct connection connection;
-	struct roster roster;
+	struct class_roster roster;
 	int rc = class_connect_running(&connection, lab, err);
 
 	if (rc < 0)
@@ -745,7 +748,7 @@ static int password_reset(const struct lab *lab, struct student *student, struct
 int lab_password_run(struct run *run, void *data)
 {
 	const struct lab_args *args = data;
-	struct roster chosen = {0};
+	struct class_roster chosen = {0};
 	enum output_format format;
 	struct err err = {0};
 	struct lab lab;
@@ -781,7 +784,7 @@ static int limit_parse(const struct run *run, const char **count, struct err *er
 	return 0;
 }
 
-static int limit_set(const struct lab *lab, const struct roster *chosen, const char *count,
+static int limit_set(const struct lab *lab, const struct class_roster *chosen, const char *count,
 		     struct err *err)
 {
 	struct connection connection;
@@ -809,7 +812,7 @@ static int limit_set(const struct lab *lab, const struct roster *chosen, const c
 
 int lab_limit_run(struct run *run, void *data)
 {
-	struct roster chosen = {0};
+	struct class_roster chosen = {0};
 	struct err err = {0};
 	const char *count;
 	struct lab lab;
@@ -882,9 +885,9 @@ static void students_json(struct arena *a, const struct student *student,
 
 /* A column for the limits if there are any, and for each lesson that is assigned or that
  * somebody has begun. */
-static void students_table(struct arena *a, const struct roster *roster, const struct props *limits,
-			   const struct props *progress, const struct lesson *lessons,
-			   unsigned lesson_count)
+static void students_table(struct arena *a, const struct class_roster *roster,
+			   const struct props *limits, const struct props *progress,
+			   const struct lesson *lessons, unsigned lesson_count)
 {
 	const char *titles[GRID_COLUMNS_MAX] = {"USER", "NAME", ">LIMIT"}, *cells[GRID_COLUMNS_MAX];
 	const struct lesson *shown[GRID_COLUMNS_MAX];
@@ -927,7 +930,7 @@ int lab_students_run(struct run *run, void *data)
 	enum output_format format;
 	struct lesson *lessons;
 	struct props *progress, limits;
-	struct roster roster;
+	struct class_roster roster;
 	struct err err = {0};
 	unsigned lesson_count;
 	struct lab lab;

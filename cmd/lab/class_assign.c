@@ -309,7 +309,8 @@ static int assign_find_discarded(struct lab lab, const struct rubric *old, const
 }
 
 static int assign_warn_discarded(const struct run *run, const struct lab *lab, const char *name,
-				 const char *text, const struct roster *roster, struct err *err)
+				 const char *text, const struct class_roster *roster,
+				 struct err *err)
 {
 	struct text_list users[LESSON_STEPS_MAX];
 	struct rubric old;
@@ -330,7 +331,7 @@ static int assign_warn_discarded(const struct run *run, const struct lab *lab, c
 }
 
 static int assign_publish(struct run *run, const struct lab *lab, const char *path,
-			  const struct roster *roster, bool is_dry_run, struct err *err)
+			  const struct class_roster *roster, bool is_dry_run, struct err *err)
 {
 	const char *student = roster->students[0].user;
 	const char *name = class_assigned_name(lab->arena, path), *text;
@@ -391,7 +392,7 @@ static int assign_withdraw(const struct lab *lab, const char *name, struct err *
 int lab_assign_run(struct run *run, void *data)
 {
 	const struct lab_args *args = data;
-	struct roster roster = {0};
+	struct class_roster roster = {0};
 	struct err err = {0};
 	struct lab lab;
 	int rc = opt_conflict(run, "remove", "dry-run", &err);

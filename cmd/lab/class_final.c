@@ -134,7 +134,7 @@ int finals_freeze(struct finals *f, struct grade *grades, size_t count, const ch
 	return finals_write(f->path, f->by_user, err);
 }
 
-int finals_reopen(struct finals *f, const struct roster *roster, const char **kept_path,
+int finals_reopen(struct finals *f, const struct class_roster *roster, const char **kept_path,
 		  struct err *err)
 {
 	json_t *kept = json_object();

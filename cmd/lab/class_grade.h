@@ -85,8 +85,8 @@ MUST_USE int finals_get(const struct finals *f, const struct student *student, s
 MUST_USE int finals_freeze(struct finals *f, struct grade *grades, size_t count, const char *now,
 			   struct err *err);
 /* Moves these students' grades to a new file, `kept_path`. E_NOT_FOUND: none is final. */
-MUST_USE int finals_reopen(struct finals *f, const struct roster *roster, const char **kept_path,
-			   struct err *err);
+MUST_USE int finals_reopen(struct finals *f, const struct class_roster *roster,
+			   const char **kept_path, struct err *err);
 
 /* ---- class_report.c ---- */
 

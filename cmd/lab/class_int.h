@@ -250,7 +250,7 @@ struct student {
 	const char *former_name; /* if that list corrects it; else NULL */
 };
 
-struct roster {
+struct class_roster {
 	struct student *students;
 	unsigned count;
 };
@@ -258,7 +258,7 @@ struct roster {
 /* Serializes the commands that change a class, until this process exits. Call it only once. */
 MUST_USE int class_lock(const struct lab *lab, struct err *err);
 /* It is empty if the lab is not a class. */
-MUST_USE int roster_load(struct roster *roster, const struct lab *lab, struct err *err);
+MUST_USE int roster_load(struct class_roster *roster, const struct lab *lab, struct err *err);
 bool class_has_students(const struct lab *lab);
 /* A student who is not on the roster and never does anything. The first call creates the user. */
 MUST_USE int class_idle_student(const struct lab *lab, struct student *out, struct err *err);
@@ -267,7 +267,7 @@ MUST_USE int class_open(struct lab *lab, struct run *run, const struct lab_args 
 			struct err *err);
 /* The students that the operands name from `first_word` on, or all; at least one. E_NOT_FOUND. */
 MUST_USE int class_choose(struct run *run, unsigned first_word, const struct lab *lab,
-			  struct roster *chosen, struct err *err);
+			  struct class_roster *chosen, struct err *err);
 MUST_USE int class_create_acls(struct client *client, struct arena *a, const struct acl *acls,
 			       size_t count, struct err *err);
 

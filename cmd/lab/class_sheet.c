@@ -23,7 +23,7 @@ struct sheet {
 	enum grade_basis basis; /* of the grades that are not final */
 	enum grade_format format;
 	const char *operand; /* the lesson, as given; NULL: all */
-	struct roster roster;
+	struct class_roster roster;
 	struct err outage; /* why no check can run; its code is 0 if they can */
 
 	struct grade *grades;

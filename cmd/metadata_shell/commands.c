@@ -101,7 +101,7 @@ static void list_matches(struct shell *s, const struct match *found, size_t coun
 	list_names(s, names, file_count);
 	is_first = file_count == 0;
 	for (size_t i = 0; i < count; i++) {
-		struct node *n = found[i].node;
+		struct shell_node *n = found[i].node;
 
 		if (!node_is_directory(n) || node_open(&s->tree, n)->count == 0)
 			continue;
@@ -139,7 +139,7 @@ static void run_ls(struct shell *s, const char **args, size_t count)
 
 /* ---- cat, tree, find ------------------------------------------------------------------------- */
 
-static void print_file(const struct node *n, unsigned depth)
+static void print_file(const struct shell_node *n, unsigned depth)
 {
 	struct out text;
 
@@ -168,7 +168,7 @@ static void run_cat(struct shell *s, const char **args, size_t count)
 	}
 }
 
-static void print_tree(struct shell *s, struct node *n, unsigned depth)
+static void print_tree(struct shell *s, struct shell_node *n, unsigned depth)
 {
 	if (!node_is_directory(n)) {
 		print_file(n, depth);
@@ -196,7 +196,7 @@ static void run_tree(struct shell *s, const char **args, size_t count)
 }
 
 /* Prints `path`, which names `n`, and recursively the paths of its descendants. */
-static void print_paths(struct shell *s, struct node *n, struct out *path)
+static void print_paths(struct shell *s, struct shell_node *n, struct out *path)
 {
 	size_t len = path->len;
 

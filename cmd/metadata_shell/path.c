@@ -116,7 +116,7 @@ struct matching {
 	size_t count, cap;
 };
 
-static void match_from(struct matching *m, struct node *node, const char *path, char **parts)
+static void match_from(struct matching *m, struct shell_node *node, const char *path, char **parts)
 {
 	struct arena *a = &m->shell->scratch;
 
@@ -126,14 +126,14 @@ static void match_from(struct matching *m, struct node *node, const char *path, 
 	} else if (is_pattern(*parts)) {
 		node_open(&m->shell->tree, node);
 		for (size_t i = 0; i < node->count; i++) {
-			struct node *child = &node->children[i];
+			struct shell_node *child = &node->children[i];
 
 			if (matches(*parts, child->name, NULL))
 				match_from(m, child, arena_printf(a, "%s/%s", path, child->name),
 					   parts + 1);
 		}
 	} else {
-		struct node *child = node_child(&m->shell->tree, node, *parts);
+		struct shell_node *child = node_child(&m->shell->tree, node, *parts);
 
 		if (child)
 			match_from(m, child, arena_printf(a, "%s/%s", path, child->name),

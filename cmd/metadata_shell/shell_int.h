@@ -24,37 +24,37 @@ MUST_USE int shell_read_image(const char *path, const struct image **out, struct
 
 /* ---- tree.c ---------------------------------------------------------------------------------- */
 
-struct node;
+struct shell_node;
 
-struct tree {
+struct shell_tree {
 	const struct image *image; /* borrowed */
 	struct arena arena;        /* names, and texts made for the tree */
-	struct node *root;
+	struct shell_node *root;
 };
 
 /* A directory is filled on first access, since a cluster may have many partitions. */
-struct node {
+struct shell_node {
 	const char *name;
 	const void *item; /* part of the image, or a string: the input of `fill` or `text` */
-	void (*fill)(struct tree *t, struct node *directory);
+	void (*fill)(struct shell_tree *t, struct shell_node *directory);
 	void (*text)(struct out *out, const void *item); /* NULL: a directory */
-	struct node *children;                           /* sorted by name */
+	struct shell_node *children;                     /* sorted by name */
 	size_t count, cap;
 	bool is_filled;
 };
 
-static inline bool node_is_directory(const struct node *n)
+static inline bool node_is_directory(const struct shell_node *n)
 {
 	return !n->text;
 }
 
-void tree_init(struct tree *t, const struct image *image);
-void tree_fini(struct tree *t);
+void tree_init(struct shell_tree *t, const struct image *image);
+void tree_fini(struct shell_tree *t);
 
 /* Fills the directory; a file has no children. Returns `n`. */
-struct node *node_open(struct tree *t, struct node *n);
+struct shell_node *node_open(struct shell_tree *t, struct shell_node *n);
 /* The child of that name, or NULL. */
-struct node *node_child(struct tree *t, struct node *n, const char *name);
+struct shell_node *node_child(struct shell_tree *t, struct shell_node *n, const char *name);
 
 /* ---- node_text.c ----------------------------------------------------------------------------- */
 
@@ -71,7 +71,7 @@ void text_token(struct out *out, const void *token);
 
 struct shell {
 	const struct run *run;
-	struct tree tree;
+	struct shell_tree tree;
 	struct arena scratch; /* of one command */
 	const char *directory;
 	bool is_interactive, is_over;
@@ -85,7 +85,7 @@ struct shell {
 
 struct match {
 	const char *path; /* from the root */
-	struct node *node;
+	struct shell_node *node;
 };
 
 /* Finds all nodes that match the path or pattern, sorted, in the scratch arena. Returns their

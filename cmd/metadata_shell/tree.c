@@ -11,39 +11,39 @@
 
 /* ---- Nodes ----------------------------------------------------------------------------------- */
 
-static void node_add(struct node *directory, const struct node *child)
+static void node_add(struct shell_node *directory, const struct shell_node *child)
 {
 	directory->children =
 		grow_array(directory->children, directory->count, &directory->cap, sizeof(*child));
 	directory->children[directory->count++] = *child;
 }
 
-static void add_directory(struct node *directory, const char *name, const void *item,
-			  void (*fill)(struct tree *, struct node *))
+static void add_directory(struct shell_node *directory, const char *name, const void *item,
+			  void (*fill)(struct shell_tree *, struct shell_node *))
 {
-	node_add(directory, &(struct node){.name = name, .item = item, .fill = fill});
+	node_add(directory, &(struct shell_node){.name = name, .item = item, .fill = fill});
 }
 
-static void add_file(struct node *directory, const char *name, const void *item,
+static void add_file(struct shell_node *directory, const char *name, const void *item,
 		     void (*text)(struct out *, const void *))
 {
-	node_add(directory, &(struct node){.name = name, .item = item, .text = text});
+	node_add(directory, &(struct shell_node){.name = name, .item = item, .text = text});
 }
 
 /* Names and contents are terminated strings: text with a NUL is kept as it is displayed. */
-static const char *keep_str(struct tree *t, struct str s)
+static const char *keep_str(struct shell_tree *t, struct str s)
 {
 	if (s.len > 0 && memchr(s.data, '\0', s.len))
 		return escape_terminal_str(&t->arena, s);
 	return arena_strndup(&t->arena, s.data ? s.data : "", s.len);
 }
 
-static const char *keep_int(struct tree *t, int64_t value)
+static const char *keep_int(struct shell_tree *t, int64_t value)
 {
 	return arena_printf(&t->arena, "%" PRId64, value);
 }
 
-static const char *keep_uuid(struct tree *t, struct uuid id)
+static const char *keep_uuid(struct shell_tree *t, struct uuid id)
 {
 	char text[UUID_TEXT_LEN + 1];
 
@@ -52,10 +52,10 @@ static const char *keep_uuid(struct tree *t, struct uuid id)
 
 static int node_order(const void *a, const void *b)
 {
-	return strcmp(((const struct node *)a)->name, ((const struct node *)b)->name);
+	return strcmp(((const struct shell_node *)a)->name, ((const struct shell_node *)b)->name);
 }
 
-struct node *node_open(struct tree *t, struct node *n)
+struct shell_node *node_open(struct shell_tree *t, struct shell_node *n)
 {
 	if (!n->is_filled && n->fill) {
 		n->fill(t, n);
@@ -66,16 +66,16 @@ struct node *node_open(struct tree *t, struct node *n)
 	return n;
 }
 
-struct node *node_child(struct tree *t, struct node *n, const char *name)
+struct shell_node *node_child(struct shell_tree *t, struct shell_node *n, const char *name)
 {
-	const struct node key = {.name = name};
+	const struct shell_node key = {.name = name};
 
 	node_open(t, n);
 	return n->count > 0 ? bsearch(&key, n->children, n->count, sizeof(*n->children), node_order)
 			    : NULL;
 }
 
-static void node_free(struct node *n)
+static void node_free(struct shell_node *n)
 {
 	for (size_t i = 0; i < n->count; i++)
 		node_free(&n->children[i]);
@@ -84,7 +84,7 @@ static void node_free(struct node *n)
 
 /* ---- /image/topics --------------------------------------------------------------------------- */
 
-static void fill_topic(struct tree *t, struct node *directory)
+static void fill_topic(struct shell_tree *t, struct shell_node *directory)
 {
 	const struct image_topic *topic = directory->item;
 
@@ -98,7 +98,7 @@ static void fill_topic(struct tree *t, struct node *directory)
 	}
 }
 
-static void fill_topics_by_name(struct tree *t, struct node *directory)
+static void fill_topics_by_name(struct shell_tree *t, struct shell_node *directory)
 {
 	const struct image_topic *topic = image_topic_next(t->image, STR_NULL);
 
@@ -106,7 +106,7 @@ static void fill_topics_by_name(struct tree *t, struct node *directory)
 		add_directory(directory, keep_str(t, topic->name), topic, fill_topic);
 }
 
-static void fill_topics_by_id(struct tree *t, struct node *directory)
+static void fill_topics_by_id(struct shell_tree *t, struct shell_node *directory)
 {
 	const struct image_topic *topic = image_topic_next(t->image, STR_NULL);
 
@@ -114,7 +114,7 @@ static void fill_topics_by_id(struct tree *t, struct node *directory)
 		add_directory(directory, keep_uuid(t, topic->id), topic, fill_topic);
 }
 
-static void fill_topics(struct tree *t, struct node *directory)
+static void fill_topics(struct shell_tree *t, struct shell_node *directory)
 {
 	(void)t;
 	add_directory(directory, "byName", NULL, fill_topics_by_name);
@@ -123,7 +123,7 @@ static void fill_topics(struct tree *t, struct node *directory)
 
 /* ---- /image/cluster -------------------------------------------------------------------------- */
 
-static void fill_brokers(struct tree *t, struct node *directory)
+static void fill_brokers(struct shell_tree *t, struct shell_node *directory)
 {
 	const struct image_broker *b = image_broker_next(t->image, -1);
 
@@ -131,7 +131,7 @@ static void fill_brokers(struct tree *t, struct node *directory)
 		add_file(directory, keep_int(t, b->id), b, text_broker);
 }
 
-static void fill_controllers(struct tree *t, struct node *directory)
+static void fill_controllers(struct shell_tree *t, struct shell_node *directory)
 {
 	const struct image_controller *c = image_controller_next(t->image, -1);
 
@@ -139,7 +139,7 @@ static void fill_controllers(struct tree *t, struct node *directory)
 		add_file(directory, keep_int(t, c->id), c, text_controller);
 }
 
-static void fill_cluster(struct tree *t, struct node *directory)
+static void fill_cluster(struct shell_tree *t, struct shell_node *directory)
 {
 	(void)t;
 	add_directory(directory, "brokers", NULL, fill_brokers);
@@ -148,7 +148,7 @@ static void fill_cluster(struct tree *t, struct node *directory)
 
 /* ---- Settings -------------------------------------------------------------------------------- */
 
-static void fill_features(struct tree *t, struct node *directory)
+static void fill_features(struct shell_tree *t, struct shell_node *directory)
 {
 	const struct image_feature *f = image_feature_next(t->image, STR_NULL);
 	const char *version = metadata_version_name(image_metadata_version(t->image));
@@ -161,7 +161,7 @@ static void fill_features(struct tree *t, struct node *directory)
 			 keep_int(t, f->level), text_string);
 }
 
-static void fill_config(struct tree *t, struct node *directory)
+static void fill_config(struct shell_tree *t, struct shell_node *directory)
 {
 	const struct image_config *config = directory->item;
 
@@ -171,7 +171,7 @@ static void fill_config(struct tree *t, struct node *directory)
 }
 
 /* "TOPIC:lecture"; of defaults only "BROKER". */
-static void fill_configs(struct tree *t, struct node *directory)
+static void fill_configs(struct shell_tree *t, struct shell_node *directory)
 {
 	static const char *const types[] = {[CONFIG_RESOURCE_TOPIC] = "TOPIC",
 					    [CONFIG_RESOURCE_BROKER] = "BROKER",
@@ -187,7 +187,7 @@ static void fill_configs(struct tree *t, struct node *directory)
 			      c, fill_config);
 }
 
-static void fill_quota(struct tree *t, struct node *directory)
+static void fill_quota(struct shell_tree *t, struct shell_node *directory)
 {
 	const struct image_quota *quota = directory->item;
 
@@ -203,7 +203,7 @@ static void fill_quota(struct tree *t, struct node *directory)
 
 /* "clientId(app)_user(anna)", with a backslash before parentheses and backslashes of the names.
  * Apache's shell has no name for the defaults of all users, clients or addresses. */
-static const char *quota_name(struct tree *t, const struct image_quota *quota)
+static const char *quota_name(struct shell_tree *t, const struct image_quota *quota)
 {
 	struct out name;
 	const char *kept;
@@ -226,7 +226,7 @@ static const char *quota_name(struct tree *t, const struct image_quota *quota)
 	return kept;
 }
 
-static void fill_quotas(struct tree *t, struct node *directory)
+static void fill_quotas(struct shell_tree *t, struct shell_node *directory)
 {
 	const struct image_quota *q = image_quota_next(t->image, NULL);
 
@@ -234,7 +234,7 @@ static void fill_quotas(struct tree *t, struct node *directory)
 		add_directory(directory, quota_name(t, q), q, fill_quota);
 }
 
-static void fill_producer_ids(struct tree *t, struct node *directory)
+static void fill_producer_ids(struct shell_tree *t, struct shell_node *directory)
 {
 	add_file(directory, "nextProducerId", keep_int(t, image_next_producer_id(t->image)),
 		 text_string);
@@ -242,7 +242,7 @@ static void fill_producer_ids(struct tree *t, struct node *directory)
 
 /* ---- Security -------------------------------------------------------------------------------- */
 
-static void fill_acls_by_id(struct tree *t, struct node *directory)
+static void fill_acls_by_id(struct shell_tree *t, struct shell_node *directory)
 {
 	const struct image_acl *acl = image_acl_next(t->image, NULL);
 
@@ -250,7 +250,7 @@ static void fill_acls_by_id(struct tree *t, struct node *directory)
 		add_file(directory, keep_uuid(t, acl->id), acl, text_acl);
 }
 
-static void fill_acls(struct tree *t, struct node *directory)
+static void fill_acls(struct shell_tree *t, struct shell_node *directory)
 {
 	(void)t;
 	add_directory(directory, "byId", NULL, fill_acls_by_id);
@@ -258,7 +258,7 @@ static void fill_acls(struct tree *t, struct node *directory)
 
 static const int8_t scram_mechanisms[] = {1, 2};
 
-static void fill_scram_users(struct tree *t, struct node *directory)
+static void fill_scram_users(struct shell_tree *t, struct shell_node *directory)
 {
 	const struct image_scram *s = image_scram_next(t->image, NULL);
 
@@ -267,14 +267,14 @@ static void fill_scram_users(struct tree *t, struct node *directory)
 			add_file(directory, keep_str(t, s->user), s, text_scram);
 }
 
-static void fill_scram(struct tree *t, struct node *directory)
+static void fill_scram(struct shell_tree *t, struct shell_node *directory)
 {
 	(void)t;
 	add_directory(directory, "SCRAM-SHA-256", &scram_mechanisms[0], fill_scram_users);
 	add_directory(directory, "SCRAM-SHA-512", &scram_mechanisms[1], fill_scram_users);
 }
 
-static void fill_tokens(struct tree *t, struct node *directory)
+static void fill_tokens(struct shell_tree *t, struct shell_node *directory)
 {
 	const struct image_token *token = image_token_next(t->image, NULL);
 
@@ -284,7 +284,7 @@ static void fill_tokens(struct tree *t, struct node *directory)
 
 /* ---- The root -------------------------------------------------------------------------------- */
 
-static void fill_image(struct tree *t, struct node *directory)
+static void fill_image(struct shell_tree *t, struct shell_node *directory)
 {
 	add_file(directory, "provenance", t->image, text_provenance);
 	add_directory(directory, "features", NULL, fill_features);
@@ -298,29 +298,29 @@ static void fill_image(struct tree *t, struct node *directory)
 	add_directory(directory, "delegationToken", NULL, fill_tokens);
 }
 
-static void fill_local(struct tree *t, struct node *directory)
+static void fill_local(struct shell_tree *t, struct shell_node *directory)
 {
 	(void)t;
 	add_file(directory, "version", KAFKA_VERSION, text_string);
 	add_file(directory, "commitId", "unknown", text_string);
 }
 
-static void fill_root(struct tree *t, struct node *directory)
+static void fill_root(struct shell_tree *t, struct shell_node *directory)
 {
 	(void)t;
 	add_directory(directory, "local", NULL, fill_local);
 	add_directory(directory, "image", NULL, fill_image);
 }
 
-void tree_init(struct tree *t, const struct image *image)
+void tree_init(struct shell_tree *t, const struct image *image)
 {
 	t->image = image;
 	arena_init(&t->arena);
 	t->root = arena_alloc(&t->arena, sizeof(*t->root));
-	*t->root = (struct node){.name = "", .fill = fill_root};
+	*t->root = (struct shell_node){.name = "", .fill = fill_root};
 }
 
-void tree_fini(struct tree *t)
+void tree_fini(struct shell_tree *t)
 {
 	node_free(t->root);
 	arena_fini(&t->arena);

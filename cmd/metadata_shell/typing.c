@@ -88,7 +88,7 @@ static void offer_paths(struct shell *s, struct str begun, struct prompt_words *
 		return;
 	node_open(&s->tree, found->node);
 	for (size_t i = 0; i < found->node->count; i++) {
-		const struct node *child = &found->node->children[i];
+		const struct shell_node *child = &found->node->children[i];
 
 		if (strncmp(child->name, last, strlen(last)) == 0 &&
 		    !escape_is_needed(str_of(child->name)))

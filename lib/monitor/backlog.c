@@ -37,7 +37,7 @@ struct backlog_partition {
 struct backlog_pass {
 	struct backlog *backlog;
 	struct poller *poller;
-	const struct view *view;
+	const struct metadata_view *view;
 	struct backlog_partition **partitions;
 	struct partition_index index;
 	size_t count;
@@ -362,7 +362,7 @@ static struct str pass_uncommitted_topic(const struct backlog_pass *pass)
 	return worst;
 }
 
-int backlog_check(struct backlog *b, struct poller *p, const struct view *view,
+int backlog_check(struct backlog *b, struct poller *p, const struct metadata_view *view,
 		  const struct group_view *group, struct err *err)
 {
 	struct backlog_pass pass = {

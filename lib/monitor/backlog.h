@@ -30,7 +30,7 @@ void backlog_fini(struct backlog *b);
 
 /* Succeeds if the group has caught up in all partitions of the view's topics. Its offsets must have
  * been fetched before this call. Errors are those of poller.h. */
-MUST_USE int backlog_check(struct backlog *b, struct poller *p, const struct view *view,
+MUST_USE int backlog_check(struct backlog *b, struct poller *p, const struct metadata_view *view,
 			   const struct group_view *group, struct err *err);
 
 #endif

@@ -60,7 +60,7 @@ bool conditions_are_met(const struct conditions *all)
 /* Metadata cannot show that a controller is active: in KRaft its ControllerId is a random broker.
  * A validated creation does, and also that there are enough brokers for a topic. E_KAFKA if the
  * principal may not create one. */
-static int controller_validates(struct poller *p, const struct view *view, struct err *err)
+static int controller_validates(struct poller *p, const struct metadata_view *view, struct err *err)
 {
 	struct create_topics_request *request = client_create_topics_request(&p->arena, 1, true);
 	struct call call = {
@@ -94,7 +94,7 @@ static int controller_validates(struct poller *p, const struct view *view, struc
 	return err->code;
 }
 
-static int check_ready(struct conditions *all, struct view *view, struct err *err)
+static int check_ready(struct conditions *all, struct metadata_view *view, struct err *err)
 {
 	const struct describe_quorum_response_partition_data *quorum;
 	int rc = poller_confirm(&all->poller, view, err);
@@ -114,7 +114,7 @@ static int check_ready(struct conditions *all, struct view *view, struct err *er
 	return rc == E_UNSUPPORTED ? 0 : rc;
 }
 
-static int check_brokers(const struct view *view, int64_t wanted, struct err *err)
+static int check_brokers(const struct metadata_view *view, int64_t wanted, struct err *err)
 {
 	if (view->metadata->brokers_count >= wanted)
 		return 0;
@@ -125,7 +125,7 @@ static int check_brokers(const struct view *view, int64_t wanted, struct err *er
 /* ---- Topics ------------------------------------------------------------------------------- */
 
 /* A broker announces its leadership before it has opened the log, so the leaders are queried. */
-static int check_topics(struct poller *p, const struct view *view, struct err *err)
+static int check_topics(struct poller *p, const struct metadata_view *view, struct err *err)
 {
 	struct position *positions;
 	size_t count;
@@ -135,7 +135,8 @@ static int check_topics(struct poller *p, const struct view *view, struct err *e
 }
 
 /* A replica that is out of sync, or -1. */
-static int32_t lagging_replica(const struct view *view, const struct metadata_response_partition *p)
+static int32_t lagging_replica(const struct metadata_view *view,
+			       const struct metadata_response_partition *p)
 {
 	for (int32_t i = 0; i < p->replica_nodes_count; i++) {
 		int32_t id = p->replica_nodes[i];
@@ -148,7 +149,7 @@ static int32_t lagging_replica(const struct view *view, const struct metadata_re
 	return -1;
 }
 
-static int check_in_sync(struct poller *p, const struct view *view, struct err *err)
+static int check_in_sync(struct poller *p, const struct metadata_view *view, struct err *err)
 {
 	const struct position *first = NULL;
 	struct position *positions;
@@ -198,12 +199,13 @@ static int check_stable(struct poller *p, const struct group_view *g, int64_t wa
 	return 0;
 }
 
-static int check_caught_up(struct conditions *all, struct condition *c, const struct view *view,
-			   const struct group_view *g, struct err *err)
+static int check_caught_up(struct conditions *all, struct condition *c,
+			   const struct metadata_view *view, const struct group_view *g,
+			   struct err *err)
 {
 	struct poller *p = &all->poller;
 	struct str *topics;
-	struct view own;
+	struct metadata_view own;
 	size_t count;
 	int rc;
 
@@ -229,8 +231,8 @@ static int check_caught_up(struct conditions *all, struct condition *c, const st
 	return rc < 0 ? rc : poller_confirm(p, &own, err);
 }
 
-static int check_group(struct conditions *all, struct condition *c, const struct view *view,
-		       struct err *err)
+static int check_group(struct conditions *all, struct condition *c,
+		       const struct metadata_view *view, struct err *err)
 {
 	struct group_view group = {.id = c->group, .type = c->group_type};
 	int rc = group_poll(&all->poller, view, c->kind == CONDITION_CAUGHT_UP, &group, err);
@@ -245,7 +247,7 @@ static int check_group(struct conditions *all, struct condition *c, const struct
 
 /* ---- All together ------------------------------------------------------------------------- */
 
-static int condition_check(struct conditions *all, struct condition *c, struct view *view,
+static int condition_check(struct conditions *all, struct condition *c, struct metadata_view *view,
 			   struct err *err)
 {
 	switch (c->kind) {
@@ -273,7 +275,8 @@ static bool condition_is_open_ended(const struct conditions *all, const struct c
 }
 
 /* This is costly, so it is done at the start, to fail early, and before reporting success. */
-static int conditions_check_hidden(struct conditions *all, const struct view *view, struct err *err)
+static int conditions_check_hidden(struct conditions *all, const struct metadata_view *view,
+				   struct err *err)
 {
 	bool is_needed = false;
 	int rc;
@@ -305,7 +308,7 @@ int conditions_check(struct conditions *all, int64_t deadline_ms, struct err *er
 {
 	static const struct str no_topics[1];
 	const struct str *topics = all->topic_count > 0 ? all->topics : no_topics;
-	struct view view;
+	struct metadata_view view;
 	int view_rc;
 
 	arena_reset(&all->poller.arena);

@@ -15,7 +15,7 @@ static int group_error(struct poller *p, struct str id, int code, struct err *er
 	return admin_error(err, code, STR_NULL, "group %.*s", STR(id));
 }
 
-int group_poll(struct poller *p, const struct view *view, bool with_offsets,
+int group_poll(struct poller *p, const struct metadata_view *view, bool with_offsets,
 	       struct group_view *group, struct err *err)
 {
 	struct group_reader reader = {

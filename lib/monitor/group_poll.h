@@ -7,7 +7,7 @@
 
 /* Completes a group that has its id and, if known, its likely type. The coordinator must be a
  * broker of `view`. E_NOT_FOUND if there is no such group. */
-MUST_USE int group_poll(struct poller *p, const struct view *view, bool with_offsets,
+MUST_USE int group_poll(struct poller *p, const struct metadata_view *view, bool with_offsets,
 			struct group_view *group, struct err *err);
 
 /* Whether a member of a classic group joined with a partition that nobody was assigned. This is the

@@ -125,7 +125,7 @@ int poller_each(struct poller *p, struct call *calls, size_t count,
 
 /* ---- Views -------------------------------------------------------------------------------- */
 
-static struct call view_call(const struct view *view, int32_t id)
+static struct call view_call(const struct metadata_view *view, int32_t id)
 {
 	return (struct call){
 		.target = id < 0 ? TO_ANY : TO_NODE(id),
@@ -135,7 +135,7 @@ static struct call view_call(const struct view *view, int32_t id)
 	};
 }
 
-bool view_has_broker(const struct view *view, int32_t id)
+bool view_has_broker(const struct metadata_view *view, int32_t id)
 {
 	for (int32_t i = 0; i < view->metadata->brokers_count; i++)
 		if (view->metadata->brokers[i].node_id == id)
@@ -144,7 +144,7 @@ bool view_has_broker(const struct view *view, int32_t id)
 }
 
 /* The next higher broker id, wrapping around; -1 if the view has no brokers. */
-static int32_t view_next_broker(const struct view *view)
+static int32_t view_next_broker(const struct metadata_view *view)
 {
 	int32_t lowest = -1, next = -1;
 
@@ -159,13 +159,13 @@ static int32_t view_next_broker(const struct view *view)
 	return next < 0 ? lowest : next;
 }
 
-int poller_view(struct poller *p, const struct str *topics, size_t count, struct view *out,
+int poller_view(struct poller *p, const struct str *topics, size_t count, struct metadata_view *out,
 		struct err *err)
 {
 	struct call call;
 	int rc;
 
-	*out = (struct view){.request = admin_metadata_request(&p->arena, topics, count)};
+	*out = (struct metadata_view){.request = admin_metadata_request(&p->arena, topics, count)};
 	call = view_call(out, p->next_id);
 	rc = poller_call(p, &call, &out->metadata, err);
 	if (rc < 0 && p->next_id >= 0 && !poller_is_fatal(err) && poller_left_ms(p) > 0) {
@@ -186,7 +186,8 @@ int poller_view(struct poller *p, const struct str *topics, size_t count, struct
 	return 0;
 }
 
-static bool view_agrees_on_topic(const struct view *view, const struct metadata_response_topic *t)
+static bool view_agrees_on_topic(const struct metadata_view *view,
+				 const struct metadata_response_topic *t)
 {
 	const struct metadata_response_topic *ours = metadata_index_topic(&view->index, t->name);
 
@@ -212,7 +213,7 @@ static bool view_agrees_on_topic(const struct view *view, const struct metadata_
 
 static int view_compare(struct poller *p, void *ctx, const struct call *call, struct err *err)
 {
-	const struct view *view = ctx;
+	const struct metadata_view *view = ctx;
 	const struct metadata_response *r = call->response;
 	bool is_same = r->brokers_count == view->metadata->brokers_count;
 
@@ -235,7 +236,7 @@ static int view_compare(struct poller *p, void *ctx, const struct call *call, st
 	return 0;
 }
 
-static int view_compare_all(struct poller *p, struct view *view, struct err *err)
+static int view_compare_all(struct poller *p, struct metadata_view *view, struct err *err)
 {
 	const struct metadata_response *m = view->metadata;
 	struct call *calls = arena_array(&p->arena, (size_t)m->brokers_count + 1, sizeof(*calls));
@@ -249,7 +250,7 @@ static int view_compare_all(struct poller *p, struct view *view, struct err *err
 	return poller_each(p, calls, count, view_compare, view, err);
 }
 
-int poller_confirm(struct poller *p, struct view *view, struct err *err)
+int poller_confirm(struct poller *p, struct metadata_view *view, struct err *err)
 {
 	if (!view->was_compared)
 		view_compare_all(p, view, &view->difference);
@@ -275,7 +276,7 @@ static int stored_take(struct poller *p, void *ctx, const struct call *call, str
 
 /* DescribeLogDirs names topics whatever their ACLs. Those whose replicas are all offline escape it,
  * so the principal must also be allowed to describe an arbitrary name. */
-int poller_sees_all_topics(struct poller *p, const struct view *view, struct err *err)
+int poller_sees_all_topics(struct poller *p, const struct metadata_view *view, struct err *err)
 {
 	size_t call_count = (size_t)view->metadata->brokers_count;
 	struct call *calls = arena_array(&p->arena, call_count + 1, sizeof(*calls));
@@ -315,7 +316,7 @@ static int damage_take(struct poller *p, void *ctx, const struct call *call, str
 	return fact.status == FACT_UNREACHABLE ? fact_error(&fact, err) : 0;
 }
 
-int poller_check_damage(struct poller *p, const struct view *view, struct err *err)
+int poller_check_damage(struct poller *p, const struct metadata_view *view, struct err *err)
 {
 	size_t call_count = (size_t)view->metadata->brokers_count;
 	struct call *calls = arena_array(&p->arena, call_count + 1, sizeof(*calls));
@@ -339,7 +340,7 @@ int poller_check_damage(struct poller *p, const struct view *view, struct err *e
 
 /* ---- Partitions --------------------------------------------------------------------------- */
 
-static int view_check_topics(struct poller *p, const struct view *view, struct err *err)
+static int view_check_topics(struct poller *p, const struct metadata_view *view, struct err *err)
 {
 	const struct metadata_response *m = view->metadata;
 	struct str missing = STR_NULL;
@@ -369,7 +370,7 @@ static int view_check_topics(struct poller *p, const struct view *view, struct e
 	return rc;
 }
 
-int poller_partitions(struct poller *p, const struct view *view, struct position **out,
+int poller_partitions(struct poller *p, const struct metadata_view *view, struct position **out,
 		      size_t *count, struct err *err)
 {
 	const struct metadata_response *m = view->metadata;
@@ -409,8 +410,9 @@ static int leader_take(struct poller *p, void *ctx, const struct call *call, str
 	return requests->take(p, requests->ctx, call->response, err);
 }
 
-int poller_leaders(struct poller *p, const struct view *view, const struct position *positions,
-		   size_t count, const struct leader_requests *requests, struct err *err)
+int poller_leaders(struct poller *p, const struct metadata_view *view,
+		   const struct position *positions, size_t count,
+		   const struct leader_requests *requests, struct err *err)
 {
 	const struct metadata_response *m = view->metadata;
 	struct call *calls = arena_array(&p->arena, (size_t)m->brokers_count + 1, sizeof(*calls));
@@ -470,7 +472,7 @@ static int offsets_take(struct poller *p, void *ctx, const void *response, struc
 	return 0;
 }
 
-int poller_offsets(struct poller *p, const struct view *view, int64_t which,
+int poller_offsets(struct poller *p, const struct metadata_view *view, int64_t which,
 		   struct position *positions, size_t count, struct err *err)
 {
 	struct position_index index = positions_index(&p->arena, positions, count);

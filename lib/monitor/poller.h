@@ -24,7 +24,7 @@ struct poller {
 };
 
 /* One broker's metadata. It may lag behind the cluster until poller_confirm() has passed. */
-struct view {
+struct metadata_view {
 	const struct metadata_request *request;
 	const struct metadata_response *metadata;
 	struct metadata_index index;
@@ -55,23 +55,25 @@ MUST_USE int poller_each(struct poller *p, struct call *calls, size_t count,
 /* The metadata of these topics, or of all that the principal may describe if `topics` is NULL. No
  * topic is created. Brokers take turns, so that one that is cut off from the cluster cannot stall
  * the caller. E_UNREACHABLE if none answers. */
-MUST_USE int poller_view(struct poller *p, const struct str *topics, size_t count, struct view *out,
-			 struct err *err);
+MUST_USE int poller_view(struct poller *p, const struct str *topics, size_t count,
+			 struct metadata_view *out, struct err *err);
 /* Succeeds if every broker of the view answers at its advertised address and reports the same
  * brokers, topics, leaders and ISR sizes. The outcome is kept in the view. */
-MUST_USE int poller_confirm(struct poller *p, struct view *view, struct err *err);
+MUST_USE int poller_confirm(struct poller *p, struct metadata_view *view, struct err *err);
 /* Succeeds if ACLs hide no topic from the principal: brokers silently omit such topics from "all
  * topics" and "all offsets of a group". */
-MUST_USE int poller_sees_all_topics(struct poller *p, const struct view *view, struct err *err);
+MUST_USE int poller_sees_all_topics(struct poller *p, const struct metadata_view *view,
+				    struct err *err);
 /* Succeeds unless a broker reports a replica of the view's topics as damaged. Brokers that deny or
  * lack DescribeLogDirs report nothing. */
-MUST_USE int poller_check_damage(struct poller *p, const struct view *view, struct err *err);
+MUST_USE int poller_check_damage(struct poller *p, const struct metadata_view *view,
+				 struct err *err);
 
-bool view_has_broker(const struct view *view, int32_t id);
+bool view_has_broker(const struct metadata_view *view, int32_t id);
 /* Gives all partitions of the view's topics, which must exist (else E_NOT_FOUND) and have live
  * leaders. */
-MUST_USE int poller_partitions(struct poller *p, const struct view *view, struct position **out,
-			       size_t *count, struct err *err);
+MUST_USE int poller_partitions(struct poller *p, const struct metadata_view *view,
+			       struct position **out, size_t *count, struct err *err);
 
 /* A request to each leader of some partitions. */
 struct leader_requests {
@@ -81,12 +83,12 @@ struct leader_requests {
 	void *ctx;
 };
 /* `positions` are among those of poller_partitions(). */
-MUST_USE int poller_leaders(struct poller *p, const struct view *view,
+MUST_USE int poller_leaders(struct poller *p, const struct metadata_view *view,
 			    const struct position *positions, size_t count,
 			    const struct leader_requests *requests, struct err *err);
 /* Sets the offset of each position to its log start offset (OFFSET_BEGINNING) or high watermark
  * (OFFSET_END). */
-MUST_USE int poller_offsets(struct poller *p, const struct view *view, int64_t which,
+MUST_USE int poller_offsets(struct poller *p, const struct metadata_view *view, int64_t which,
 			    struct position *positions, size_t count, struct err *err);
 
 #endif

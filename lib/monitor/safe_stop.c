@@ -191,7 +191,7 @@ static int read_disks(struct poller *p, const struct metadata_response *m, struc
 	return 0;
 }
 
-int safe_stop_check(struct poller *p, struct view *view, struct ids nodes, struct err *err)
+int safe_stop_check(struct poller *p, struct metadata_view *view, struct ids nodes, struct err *err)
 {
 	const struct describe_quorum_response_partition_data *quorum = NULL;
 	struct cluster_state state = cluster_state_of(&p->arena, view->metadata);

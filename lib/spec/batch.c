@@ -50,7 +50,8 @@ static const struct spec_config_change *batch_blame(const struct spec_change *ch
 	return blamed;
 }
 
-static void batch_fail(struct batch_run *run, struct spec_change *change, struct outcome outcome)
+static void batch_fail(struct batch_run *run, struct spec_change *change,
+		       struct change_outcome outcome)
 {
 	struct spec_plan *plan = run->plan;
 	const struct spec_config_change *config;
@@ -95,7 +96,7 @@ static size_t batch_size(const struct batch_queue *queue, const struct step *ste
 
 /* The controller refuses an oversized request as a whole, as a policy violation. That happens when
  * the default partition count is large, or its limit is lower than Apache's. */
-static bool batch_is_oversized(const struct batch *batch)
+static bool batch_is_oversized(const struct change_batch *batch)
 {
 	for (size_t i = 0; i < batch->count; i++)
 		if (batch->outcomes[i].error_code != KERR_POLICY_VIOLATION)
@@ -105,14 +106,14 @@ static bool batch_is_oversized(const struct batch *batch)
 
 /* Records the outcomes. Throttled changes stay at the head of the queue; returns their number. */
 static size_t batch_finish(struct batch_run *run, const struct step *step,
-			   struct batch_queue *queue, const struct batch *batch)
+			   struct batch_queue *queue, const struct change_batch *batch)
 {
 	bool may_retry = queue->throttled_rounds < BATCH_THROTTLED_ROUNDS_MAX;
 	size_t throttled_count = 0;
 
 	for (size_t i = 0; i < batch->count; i++) {
 		struct spec_change *change = batch->changes[i];
-		struct outcome outcome = batch->outcomes[i];
+		struct change_outcome outcome = batch->outcomes[i];
 
 		if (outcome.error_code == KERR_THROTTLING_QUOTA_EXCEEDED && may_retry) {
 			batch->changes[throttled_count++] = change;
@@ -133,7 +134,7 @@ static size_t batch_finish(struct batch_run *run, const struct step *step,
 static int batch_send(struct batch_run *run, const struct step *step, struct batch_queue *queue,
 		      struct err *err)
 {
-	struct batch batch = {
+	struct change_batch batch = {
 		.changes = queue->changes + queue->next,
 		.count = batch_size(queue, step),
 		.is_validation = run->is_validation,
@@ -145,8 +146,8 @@ static int batch_send(struct batch_run *run, const struct step *step, struct bat
 	arena_init(&batch.arena);
 	batch.outcomes = arena_array(&batch.arena, batch.count, sizeof(*batch.outcomes));
 	for (size_t i = 0; i < batch.count; i++)
-		batch.outcomes[i] = (struct outcome){KERR_UNKNOWN_SERVER_ERROR,
-						     STR_LIT("the response has no result for it")};
+		batch.outcomes[i] = (struct change_outcome){
+			KERR_UNKNOWN_SERVER_ERROR, STR_LIT("the response has no result for it")};
 	step->build(&batch);
 	rc = client_call_all(run->client, &batch.call, 1, err);
 	if (rc == 0 && batch.call.rc < 0) {
@@ -201,13 +202,13 @@ int batch_run_step(struct batch_run *run, const struct step *step, struct err *e
 
 int spec_guard(struct spec_plan *plan, struct client *client, struct err *err)
 {
-	struct batch *batches = xcalloc(STEP_COUNT, sizeof(*batches));
+	struct change_batch *batches = xcalloc(STEP_COUNT, sizeof(*batches));
 	struct call *calls = xcalloc(STEP_COUNT, sizeof(*calls));
 	size_t count = 0;
 	int rc;
 
 	for (const struct step *step = step_table; step < step_table + STEP_COUNT; step++) {
-		struct batch *batch = &batches[step - step_table];
+		struct change_batch *batch = &batches[step - step_table];
 
 		arena_init(&batch->arena);
 		batch->changes =

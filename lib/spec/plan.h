@@ -29,17 +29,17 @@ void order_cluster_acls(struct spec_plan *plan);
 
 /* ---- steps.c --------------------------------------------------------------------------------- */
 
-struct outcome {
+struct change_outcome {
 	int error_code;
 	struct str message;
 };
 
 /* The changes in one request. */
-struct batch {
+struct change_batch {
 	struct call call;
 	struct arena arena;
 	struct spec_change **changes; /* in the order of the plan, except for ACLs */
-	struct outcome *outcomes;
+	struct change_outcome *outcomes;
 	size_t count;
 	bool is_validation;
 	int32_t timeout_ms;
@@ -52,9 +52,9 @@ struct step {
 	/* The metadata records that the change adds in this step; 0: the step does not apply. */
 	size_t (*record_count)(const struct spec_change *change);
 	size_t batch_max;
-	void (*build)(struct batch *batch); /* fills the call */
-	void (*take)(struct batch *batch);  /* fills the outcomes */
-	enum acl_resource resource;         /* with `operation`: the ACL that it requires */
+	void (*build)(struct change_batch *batch); /* fills the call */
+	void (*take)(struct change_batch *batch);  /* fills the outcomes */
+	enum acl_resource resource;                /* with `operation`: the ACL that it requires */
 	enum acl_operation operation;
 };
 

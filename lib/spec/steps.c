@@ -38,7 +38,7 @@ static int step_quota_order(const void *quota, const void *change)
 }
 
 /* Responses are in no particular order. */
-static void step_set_outcome(struct batch *batch, const void *key,
+static void step_set_outcome(struct change_batch *batch, const void *key,
 			     int (*order)(const void *, const void *), int error_code,
 			     struct str message)
 {
@@ -46,7 +46,8 @@ static void step_set_outcome(struct batch *batch, const void *key,
 		bsearch(key, batch->changes, batch->count, sizeof(*batch->changes), order);
 
 	if (found)
-		batch->outcomes[found - batch->changes] = (struct outcome){error_code, message};
+		batch->outcomes[found - batch->changes] =
+			(struct change_outcome){error_code, message};
 }
 
 /* ---- Topics ---------------------------------------------------------------------------------- */
@@ -67,7 +68,7 @@ static size_t create_topics_records(const struct spec_change *change)
 			: (size_t)change->topic->partition_count);
 }
 
-static void create_topics_build(struct batch *batch)
+static void create_topics_build(struct change_batch *batch)
 {
 	struct create_topics_request *request =
 		client_create_topics_request(&batch->arena, batch->count, batch->is_validation);
@@ -93,7 +94,7 @@ static void create_topics_build(struct batch *batch)
 		.target = TO_CONTROLLER, .api_key = API_CREATE_TOPICS, .request = request};
 }
 
-static void create_topics_take(struct batch *batch)
+static void create_topics_take(struct change_batch *batch)
 {
 	const struct create_topics_response *response = batch->call.response;
 
@@ -110,7 +111,7 @@ static size_t add_partitions_records(const struct spec_change *change)
 	return (size_t)(change->topic->partition_count - change->partitions_before);
 }
 
-static void add_partitions_build(struct batch *batch)
+static void add_partitions_build(struct change_batch *batch)
 {
 	struct create_partitions_request *request =
 		WIRE_NEW(&batch->arena, create_partitions_request);
@@ -128,7 +129,7 @@ static void add_partitions_build(struct batch *batch)
 		.target = TO_CONTROLLER, .api_key = API_CREATE_PARTITIONS, .request = request};
 }
 
-static void add_partitions_take(struct batch *batch)
+static void add_partitions_take(struct change_batch *batch)
 {
 	const struct create_partitions_response *response = batch->call.response;
 
@@ -148,7 +149,7 @@ static size_t delete_topics_records(const struct spec_change *change)
  * id. */
 static void delete_topics_prepare(struct call *call, int16_t version)
 {
-	struct batch *batch = CONTAINER_OF(call, struct batch, call);
+	struct change_batch *batch = CONTAINER_OF(call, struct change_batch, call);
 	struct delete_topics_request *request = WIRE_NEW(&batch->arena, delete_topics_request);
 
 	call->request = request;
@@ -171,14 +172,14 @@ static void delete_topics_prepare(struct call *call, int16_t version)
 	}
 }
 
-static void delete_topics_build(struct batch *batch)
+static void delete_topics_build(struct change_batch *batch)
 {
 	batch->call = (struct call){.target = TO_CONTROLLER,
 				    .api_key = API_DELETE_TOPICS,
 				    .prepare = delete_topics_prepare};
 }
 
-static void delete_topics_take(struct batch *batch)
+static void delete_topics_take(struct change_batch *batch)
 {
 	const struct delete_topics_response *response = batch->call.response;
 
@@ -186,7 +187,7 @@ static void delete_topics_take(struct batch *batch)
 	for (int32_t i = 0; i < response->responses_count; i++) {
 		const struct delete_topics_response_deletable_topic_result *result =
 			&response->responses[i];
-		struct outcome outcome = {result->error_code, result->error_message};
+		struct change_outcome outcome = {result->error_code, result->error_message};
 
 		if (outcome.error_code == KERR_UNKNOWN_TOPIC_ID ||
 		    outcome.error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
@@ -242,7 +243,7 @@ static size_t late_brokers_records(const struct spec_change *change)
 }
 
 /* A broker validates its own configs, so they go to it, in a request of their own. */
-static void configs_build(struct batch *batch)
+static void configs_build(struct change_batch *batch)
 {
 	struct admin_alter *alter = admin_alter_new(&batch->arena, batch->is_validation);
 
@@ -269,7 +270,7 @@ static void configs_build(struct batch *batch)
 	}
 }
 
-static void configs_take(struct batch *batch)
+static void configs_take(struct change_batch *batch)
 {
 	const struct incremental_alter_configs_response *response = batch->call.response;
 
@@ -279,7 +280,7 @@ static void configs_take(struct batch *batch)
 
 		if (batch->changes[0]->section == SPEC_BROKERS)
 			batch->outcomes[0] =
-				(struct outcome){result->error_code, result->error_message};
+				(struct change_outcome){result->error_code, result->error_message};
 		else
 			step_set_outcome(batch, &result->resource_name, step_topic_order,
 					 result->error_code, result->error_message);
@@ -314,7 +315,7 @@ static void quotas_fill(struct arena *arena, const struct spec_change *change,
 	}
 }
 
-static void quotas_build(struct batch *batch)
+static void quotas_build(struct change_batch *batch)
 {
 	struct alter_client_quotas_request *request =
 		WIRE_NEW(&batch->arena, alter_client_quotas_request);
@@ -329,7 +330,7 @@ static void quotas_build(struct batch *batch)
 		.target = TO_ANY, .api_key = API_ALTER_CLIENT_QUOTAS, .request = request};
 }
 
-static void quotas_take(struct batch *batch)
+static void quotas_take(struct change_batch *batch)
 {
 	const struct alter_client_quotas_response *response = batch->call.response;
 
@@ -401,7 +402,7 @@ static size_t delete_cluster_acls_records(const struct spec_change *change)
 	return step_is(change, SPEC_ACLS, SPEC_DELETE) && change->acl->resource_type == ACL_CLUSTER;
 }
 
-static void acls_build(struct batch *batch)
+static void acls_build(struct change_batch *batch)
 {
 	struct acl *acls = arena_array(&batch->arena, batch->count, sizeof(*acls));
 
@@ -417,16 +418,16 @@ static void acls_build(struct batch *batch)
 	}
 }
 
-static void create_acls_take(struct batch *batch)
+static void create_acls_take(struct change_batch *batch)
 {
 	const struct create_acls_response *response = batch->call.response;
 
 	for (size_t i = 0; i < batch->count && i < (size_t)response->results_count; i++)
-		batch->outcomes[i] = (struct outcome){response->results[i].error_code,
-						      response->results[i].error_message};
+		batch->outcomes[i] = (struct change_outcome){response->results[i].error_code,
+							     response->results[i].error_message};
 }
 
-static void delete_acls_take(struct batch *batch)
+static void delete_acls_take(struct change_batch *batch)
 {
 	const struct delete_acls_response *response = batch->call.response;
 
@@ -434,12 +435,13 @@ static void delete_acls_take(struct batch *batch)
 		const struct delete_acls_response_filter_result *result =
 			&response->filter_results[i];
 
-		batch->outcomes[i] = (struct outcome){result->error_code, result->error_message};
+		batch->outcomes[i] =
+			(struct change_outcome){result->error_code, result->error_message};
 		for (int32_t k = 0; k < result->matching_acls_count; k++)
 			if (result->matching_acls[k].error_code != KERR_NONE)
-				batch->outcomes[i] =
-					(struct outcome){result->matching_acls[k].error_code,
-							 result->matching_acls[k].error_message};
+				batch->outcomes[i] = (struct change_outcome){
+					result->matching_acls[k].error_code,
+					result->matching_acls[k].error_message};
 	}
 }
 

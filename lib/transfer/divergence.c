@@ -33,7 +33,7 @@ static int divergence_read_target(struct transfer *t, struct last_record *last, 
 	int rc;
 
 	for (size_t i = 0; i < t->part_count; i++) {
-		const struct part *part = t->parts[i];
+		const struct part_state *part = t->parts[i];
 		const struct offset_pair end = part->target.state.chunk.end;
 
 		if (!part->pub.is_skipped && end.source > 0 &&
@@ -65,7 +65,7 @@ static int divergence_read_target(struct transfer *t, struct last_record *last, 
 	return rc;
 }
 
-static int divergence_handle(struct transfer *t, struct part *part, enum continuity verdict,
+static int divergence_handle(struct transfer *t, struct part_state *part, enum continuity verdict,
 			     struct err *err)
 {
 	struct transfer_part *p = &part->pub;
@@ -111,7 +111,7 @@ int divergence_check(struct transfer *t, struct err *err)
 	if (rc == 0)
 		rc = divergence_probe(t, t->options.from, probes, err);
 	for (size_t i = 0; rc == 0 && i < t->part_count; i++) {
-		struct part *part = t->parts[i];
+		struct part_state *part = t->parts[i];
 		enum continuity verdict =
 			continuity_judge(&probes[i], last[i], part->known_end_offset);
 

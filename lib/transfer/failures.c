@@ -36,7 +36,7 @@ bool topic_is_skipped(const struct transfer_topic *topic)
 	return topic->failure != NULL;
 }
 
-int part_skip(struct transfer *t, struct part *part, const struct err *why)
+int part_skip(struct transfer *t, struct part_state *part, const struct err *why)
 {
 	struct topic *topic = topic_of(part->pub.topic);
 

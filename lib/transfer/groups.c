@@ -24,7 +24,7 @@
 
 /* One group's offset in one partition. */
 struct lookup {
-	struct part *part;
+	struct part_state *part;
 	const struct position *source;
 	struct offset_window window; /* low < 0: not known yet */
 	int64_t offset;              /* to commit; within the window */
@@ -61,7 +61,7 @@ struct moving {
 	size_t commit_count, offset_count, placed_count;
 };
 
-static bool lookup_is_before(const struct lookup *l, const struct part *part, int64_t offset)
+static bool lookup_is_before(const struct lookup *l, const struct part_state *part, int64_t offset)
 {
 	return l->part != part ? l->part->number < part->number : l->source->offset < offset;
 }
@@ -74,7 +74,7 @@ static int lookup_order(const void *a, const void *b)
 	       lookup_is_before(x, y->part, y->source->offset);
 }
 
-static int moving_visit(void *ctx, struct part *part, const struct offset_state *state,
+static int moving_visit(void *ctx, struct part_state *part, const struct offset_state *state,
 			struct str origin UNUSED, struct err *err UNUSED)
 {
 	const struct moving *m = ctx;
@@ -475,7 +475,7 @@ static void switched_collect(struct moving *m, size_t *cap, const struct group_v
 			     const struct transfer_group *group)
 {
 	for (size_t i = 0; i < m->transfer->part_count; i++) {
-		struct part *part = m->transfer->parts[i];
+		struct part_state *part = m->transfer->parts[i];
 		const struct position *at =
 			group_view_offset(view, part->pub.topic->target_name, part->pub.index);
 

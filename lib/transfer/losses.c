@@ -38,7 +38,7 @@ static int losses_read_windows(struct transfer *t, struct err *err)
 }
 
 /* An idle partition is committed for this alone only if it is compacted. */
-void losses_reach_mark(struct transfer *t, struct part *part)
+void losses_reach_mark(struct transfer *t, struct part_state *part)
 {
 	struct offset_losses *losses = &part->target.state.losses;
 
@@ -54,7 +54,7 @@ int losses_open(struct transfer *t, struct err *err)
 	int rc = t->options.from ? losses_read_windows(t, err) : 0;
 
 	for (size_t i = 0; rc == 0 && i < t->part_count; i++) {
-		struct part *part = t->parts[i];
+		struct part_state *part = t->parts[i];
 		const struct transfer_listing *listing = topic_of(part->pub.topic)->listing;
 
 		if (part->pub.is_skipped)
@@ -72,7 +72,7 @@ int losses_open(struct transfer *t, struct err *err)
 	return rc;
 }
 
-void losses_pass_gap(struct part *part)
+void losses_pass_gap(struct part_state *part)
 {
 	struct offset_losses *losses = &part->target.state.losses;
 	int64_t late_ms = lateness_ms(topic_of(part->pub.topic)->window_ms,
@@ -81,7 +81,7 @@ void losses_pass_gap(struct part *part)
 	losses->late_ms = MAX(losses->late_ms, late_ms);
 }
 
-static bool mark_is_due(const struct part *part, int64_t now_ms)
+static bool mark_is_due(const struct part_state *part, int64_t now_ms)
 {
 	return !part->pub.is_skipped && part->pub.next_offset >= part->mark_offset &&
 	       now_ms - part->mark_ms > topic_of(part->pub.topic)->window_ms / MARKS_PER_WINDOW;
@@ -101,7 +101,8 @@ int losses_renew_marks(struct transfer *t, struct err *err)
 	/* Nothing is compacted at or after the last stable offset. */
 	rc = planner_list_offsets(t->options.from, OFFSET_END, true, true, ends, count, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
-		struct part *part = part_of(transfer_find(t, ends[i].topic, ends[i].partition));
+		struct part_state *part =
+			part_of(transfer_find(t, ends[i].topic, ends[i].partition));
 
 		if (ends[i].error)
 			continue;

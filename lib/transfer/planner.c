@@ -26,7 +26,7 @@ struct str topic_identity(struct arena *arena, const struct str *cluster_id, str
 	return str_of(arena_printf(arena, "%.*s/%.*s", STR(*cluster_id), STR(name)));
 }
 
-static void plan_take(struct plan *plan, const struct metadata_response *m,
+static void plan_take(struct transfer_plan *plan, const struct metadata_response *m,
 		      const struct reassignments *moves, struct arena *arena)
 {
 	plan->cluster_id = str_dup(arena, m->cluster_id);
@@ -61,14 +61,14 @@ static int plan_read_moves(struct admin_batch *batch, struct reassignments *out,
 }
 
 static int plan_read(struct client *client, const struct str *name, bool with_moves,
-		     struct arena *arena, struct plan *out, struct err *err)
+		     struct arena *arena, struct transfer_plan *out, struct err *err)
 {
 	struct reassignments moves = {0};
 	struct metadata_response *m;
 	struct admin_batch batch;
 	int rc;
 
-	*out = (struct plan){0};
+	*out = (struct transfer_plan){0};
 	admin_batch_init(&batch, client, true);
 	rc = admin_metadata(client, name, name != NULL, &batch.arena, &m, err);
 	if (rc == 0 && with_moves && reassignments_are_possible(m))
@@ -80,12 +80,12 @@ static int plan_read(struct client *client, const struct str *name, bool with_mo
 }
 
 int planner_list(struct client *client, const struct str *name, struct arena *arena,
-		 struct plan *out, struct err *err)
+		 struct transfer_plan *out, struct err *err)
 {
 	return plan_read(client, name, false, arena, out, err);
 }
 
-int planner_list_with_moves(struct client *client, struct arena *arena, struct plan *out,
+int planner_list_with_moves(struct client *client, struct arena *arena, struct transfer_plan *out,
 			    struct err *err)
 {
 	return plan_read(client, NULL, true, arena, out, err);
@@ -208,8 +208,8 @@ static int measure_parts(struct client *client, const struct planner_options *op
 	}
 }
 
-int planner_measure(struct client *client, struct plan *plan, const struct planner_options *options,
-		    struct arena *arena, struct err *err)
+int planner_measure(struct client *client, struct transfer_plan *plan,
+		    const struct planner_options *options, struct arena *arena, struct err *err)
 {
 	struct planned_part *parts;
 	struct position *at;

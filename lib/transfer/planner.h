@@ -29,7 +29,7 @@ struct planned_topic {
 	struct planned_part *parts; /* after planner_measure() */
 };
 
-struct plan {
+struct transfer_plan {
 	struct str cluster_id;
 	struct planned_topic *topics; /* sorted by name */
 	size_t count;
@@ -46,13 +46,13 @@ struct planner_options {
 
 /* Lists all topics, or the one of this name if it exists, in `arena`. */
 MUST_USE int planner_list(struct client *client, const struct str *name, struct arena *arena,
-			  struct plan *out, struct err *err);
+			  struct transfer_plan *out, struct err *err);
 /* Lists all topics for a caller that needs `replication_factor`: a topic that is being reassigned
  * gets that of its target. Takes another round trip while a replica is out of sync. */
-MUST_USE int planner_list_with_moves(struct client *client, struct arena *arena, struct plan *out,
-				     struct err *err);
+MUST_USE int planner_list_with_moves(struct client *client, struct arena *arena,
+				     struct transfer_plan *out, struct err *err);
 /* Lists the offsets of all partitions. Fails if a topic was deleted meanwhile. */
-MUST_USE int planner_measure(struct client *client, struct plan *plan,
+MUST_USE int planner_measure(struct client *client, struct transfer_plan *plan,
 			     const struct planner_options *options, struct arena *arena,
 			     struct err *err);
 

@@ -464,7 +464,7 @@ int sink_open(struct transfer *t, struct err *err)
 
 struct writing {
 	struct transfer *transfer;
-	struct part *part;
+	struct part_state *part;
 };
 
 static int sink_taken(void *ctx, int64_t offset, int32_t count, struct err *err)
@@ -484,7 +484,7 @@ static int sink_taken(void *ctx, int64_t offset, int32_t count, struct err *err)
 }
 
 /* A marker has the time of its commit, and ListOffsets finds it like a record. */
-static void sink_check_marker(const struct transfer *t, const struct part *part,
+static void sink_check_marker(const struct transfer *t, const struct part_state *part,
 			      const struct batch *batch)
 {
 	const struct target_part *target = &part->target;
@@ -504,7 +504,8 @@ static void sink_check_marker(const struct transfer *t, const struct part *part,
 		      STR(topic->pub.target_name));
 }
 
-int sink_write(struct transfer *t, struct part *part, const struct batch *batch, struct err *err)
+int sink_write(struct transfer *t, struct part_state *part, const struct batch *batch,
+	       struct err *err)
 {
 	struct writing writing = {t, part};
 	const struct relay_target to = {
@@ -533,7 +534,7 @@ int sink_check_topic(const struct transfer *t, struct transfer_topic *topic, str
 	return 0;
 }
 
-static int sink_check_written(struct transfer *t, const struct part *part, struct err *err)
+static int sink_check_written(struct transfer *t, const struct part_state *part, struct err *err)
 {
 	const struct topic *topic = topic_of(part->pub.topic);
 	int rc = sink_check_topic(t, part->pub.topic, err);

@@ -23,7 +23,7 @@
 
 /* The session has fenced its predecessor, so an open transaction is another producer's, or one of
  * ours that hangs: Apache Kafka's coordinator skips the marker of a partition without a leader. */
-static int sink_open_transaction(const struct part *part, struct err *err)
+static int sink_open_transaction(const struct part_state *part, struct err *err)
 {
 	const struct target_part *target = &part->target;
 	/* The progress includes its records, so an abort would leave a gap. */
@@ -39,7 +39,7 @@ static int sink_open_transaction(const struct part *part, struct err *err)
 }
 
 /* Equal content would not make it safe to resume: nothing fences the run that wrote the records. */
-static int sink_past_checkpoint(const struct part *part, struct err *err)
+static int sink_past_checkpoint(const struct part_state *part, struct err *err)
 {
 	return err_set(err, E_EXISTS,
 		       "%.*s-%d on the target has records after the last checkpoint, from a failed "
@@ -48,7 +48,7 @@ static int sink_past_checkpoint(const struct part *part, struct err *err)
 		       STR(part->pub.topic->target_name), part->pub.index);
 }
 
-static int sink_foreign(const struct transfer *t, const struct part *part, struct err *err)
+static int sink_foreign(const struct transfer *t, const struct part_state *part, struct err *err)
 {
 	/* The target of a restore may be the live original. */
 	const char *advice = t->options.reader ? "use --append or --as" : "delete the topic there";
@@ -63,12 +63,12 @@ static int sink_foreign(const struct transfer *t, const struct part *part, struc
 		       STR(part->pub.topic->target_name), part->pub.index, advice);
 }
 
-static bool sink_lists_part(const struct part *part)
+static bool sink_lists_part(const struct part_state *part)
 {
 	return sink_has_part(part) && !part->pub.is_skipped;
 }
 
-static int sink_unavailable(const struct part *part, int16_t error, struct err *err)
+static int sink_unavailable(const struct part_state *part, int16_t error, struct err *err)
 {
 	return admin_error(err, error, STR_NULL, "%.*s-%d on the target",
 			   STR(part->pub.topic->target_name), part->pub.index);
@@ -120,7 +120,7 @@ static void target_drop_narrowest_gap(struct target_part *target)
 }
 
 /* Each version of a chunk repeats the runs of the one before. */
-static void target_collect_gaps(struct part *part, const struct offset_chunk *chunk)
+static void target_collect_gaps(struct part_state *part, const struct offset_chunk *chunk)
 {
 	struct target_part *target = &part->target;
 	struct offset_walk walk = {.chunk = chunk};
@@ -143,7 +143,7 @@ static void target_collect_gaps(struct part *part, const struct offset_chunk *ch
 }
 
 /* Only the last state counts: the partition may have started over since the others. */
-static int sink_recall(void *ctx, struct part *part, const struct offset_state *state,
+static int sink_recall(void *ctx, struct part_state *part, const struct offset_state *state,
 		       struct str origin, struct err *err UNUSED)
 {
 	struct transfer *t = ctx;
@@ -189,7 +189,7 @@ static int sink_inspect_tails(struct transfer *t, struct span *spans, size_t cou
 		}
 		if (rc <= 0 || r.batch.record_count == 0 || r.batch.base_offset >= r.span->offset)
 			continue;
-		target = &((struct part *)r.span->owner)->target;
+		target = &((struct part_state *)r.span->owner)->target;
 		target->is_foreign = target->has_committed_tail = true;
 		target->foreign_offset = r.batch.base_offset;
 		reader_finish(&reader, r.span);
@@ -199,8 +199,8 @@ static int sink_inspect_tails(struct transfer *t, struct span *spans, size_t cou
 }
 
 /* Notes where a target partition ends. Returns the offsets after our records, to be inspected. */
-static struct span sink_tail(const struct transfer *t, struct part *part, int64_t high_watermark,
-			     int64_t stable_offset)
+static struct span sink_tail(const struct transfer *t, struct part_state *part,
+			     int64_t high_watermark, int64_t stable_offset)
 {
 	struct target_part *target = &part->target;
 	const struct offset_chunk *head = &target->state.chunk;
@@ -241,7 +241,7 @@ static void sink_start_over(const struct transfer *t, struct target_part *target
 
 /* For a partition without progress. If it was created after an earlier run, it is due from offset
  * 0, so that the offsets before its log start count as lost. */
-static void sink_start_new(const struct transfer *t, struct part *part)
+static void sink_start_new(const struct transfer *t, struct part_state *part)
 {
 	const struct topic *topic = topic_of(part->pub.topic);
 	bool is_new = t->sink.has_roster ? part->pub.index >= topic->roster_part_count
@@ -253,7 +253,8 @@ static void sink_start_new(const struct transfer *t, struct part *part)
 }
 
 /* Whether the stored progress is that of this source, up to this point in time. */
-static int sink_check_origin(const struct transfer *t, const struct part *part, struct err *err)
+static int sink_check_origin(const struct transfer *t, const struct part_state *part,
+			     struct err *err)
 {
 	const struct transfer_topic *topic = part->pub.topic;
 
@@ -283,7 +284,7 @@ static bool target_is_empty(const struct target_part *target)
 }
 
 /* Whether the target has deleted copies of records that the source still has. */
-static bool target_has_deleted(const struct part *part)
+static bool target_has_deleted(const struct part_state *part)
 {
 	const struct target_part *target = &part->target;
 
@@ -294,7 +295,7 @@ static bool target_has_deleted(const struct part *part)
 }
 
 /* Finds the mapping for groups. One that follows other records would make them skip those. */
-static int sink_position_groups(struct transfer *t, struct part *part, struct err *err)
+static int sink_position_groups(struct transfer *t, struct part_state *part, struct err *err)
 {
 	struct target_part *target = &part->target;
 	struct offset_state *state = &target->state;
@@ -321,7 +322,7 @@ static int sink_position_groups(struct transfer *t, struct part *part, struct er
 }
 
 /* Whether the source is a store with records in this range. */
-static bool store_has_records(struct transfer *t, const struct part *part,
+static bool store_has_records(struct transfer *t, const struct part_state *part,
 			      struct transfer_range range)
 {
 	const struct transfer_reader *store = t->options.reader;
@@ -339,7 +340,7 @@ static bool store_has_records(struct transfer *t, const struct part *part,
 }
 
 /* Whether a store has records that a migration passed over, since its source had deleted them. */
-static bool target_has_missed(struct transfer *t, const struct part *part)
+static bool target_has_missed(struct transfer *t, const struct part_state *part)
 {
 	/* Backward, so that the store seeks instead of reading all that lies between. */
 	for (size_t i = part->target.gap_count; i > 0; i--)
@@ -349,7 +350,7 @@ static bool target_has_missed(struct transfer *t, const struct part *part)
 }
 
 /* continuity_would_retain() for a target that is known to lack records of the source cluster. */
-static int target_would_retain(struct transfer *t, const struct part *part, struct err *err)
+static int target_would_retain(struct transfer *t, const struct part_state *part, struct err *err)
 {
 	struct topic_configs configs = {.topic = part->pub.topic->target_name};
 	const struct resume_point at = {part->pub.topic->name, part->pub.index,
@@ -373,7 +374,7 @@ static int target_would_retain(struct transfer *t, const struct part *part, stru
 /* For an empty target that lacks records of the source. 1: it starts over, 0: it resumes, or an
  * error. Consumers may read a refill as new records, so a migration repeats neither what has
  * expired, nor what was deleted after clients had switched. */
-static int sink_refill(struct transfer *t, struct part *part, struct err *err)
+static int sink_refill(struct transfer *t, struct part_state *part, struct err *err)
 {
 	struct topic *topic = topic_of(part->pub.topic);
 	struct target_part *target = &part->target;
@@ -403,7 +404,7 @@ static int sink_refill(struct transfer *t, struct part *part, struct err *err)
 }
 
 /* Decides where a partition begins, by its progress and by what its target holds. */
-static int sink_position(struct transfer *t, struct part *part, struct err *err)
+static int sink_position(struct transfer *t, struct part_state *part, struct err *err)
 {
 	struct topic *topic = topic_of(part->pub.topic);
 	struct target_part *target = &part->target;
@@ -496,7 +497,7 @@ int sink_inspect(struct transfer *t, struct arena *arena, struct err *err)
 	if (rc == 0)
 		rc = sink_inspect_tails(t, tails, t->part_count, err);
 	for (size_t i = 0; rc == 0 && i < t->part_count; i++) {
-		struct part *part = t->parts[i];
+		struct part_state *part = t->parts[i];
 
 		if (!part->pub.is_skipped)
 			rc = topic_fail(t, part->pub.topic, sink_position(t, part, err), err);
@@ -504,7 +505,7 @@ int sink_inspect(struct transfer *t, struct arena *arena, struct err *err)
 	return rc;
 }
 
-int sink_check_writable(const struct transfer *t, const struct part *part, struct err *err)
+int sink_check_writable(const struct transfer *t, const struct part_state *part, struct err *err)
 {
 	if (part->target.is_foreign)
 		return sink_foreign(t, part, err);

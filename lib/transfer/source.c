@@ -53,7 +53,7 @@ static struct str cluster_select(const struct transfer *t, const struct planned_
 int source_has_grown(struct transfer *t, struct err *err)
 {
 	struct arena arena;
-	struct plan plan;
+	struct transfer_plan plan;
 	int rc;
 
 	arena_init(&arena);
@@ -68,7 +68,8 @@ int source_has_grown(struct transfer *t, struct err *err)
 	return rc;
 }
 
-static void cluster_note_open(struct transfer *t, const struct plan *plan, struct arena *scratch)
+static void cluster_note_open(struct transfer *t, const struct transfer_plan *plan,
+			      struct arena *scratch)
 {
 	const struct planned_topic *first = NULL;
 	size_t open_count = 0;
@@ -133,7 +134,7 @@ static int cluster_list(struct transfer *t, struct arena *scratch, struct choice
 	};
 	int64_t time_ms = clock_wall_ms();
 	size_t selected_count = 0;
-	struct plan plan;
+	struct transfer_plan plan;
 	int rc;
 
 	/* A writer creates no topics, so it needs no replication factors. */
@@ -206,7 +207,7 @@ static void topic_grow(struct transfer *t, struct transfer_topic *topic, int32_t
 		arena_array(&t->arena, (size_t)count, sizeof(struct transfer_part *));
 
 	for (int32_t i = 0; i < count; i++) {
-		struct part *part;
+		struct part_state *part;
 
 		if (i < topic->part_count) {
 			parts[i] = topic->parts[i];
@@ -221,7 +222,7 @@ static void topic_grow(struct transfer *t, struct transfer_topic *topic, int32_t
 	topic->part_count = count;
 }
 
-static int source_add_part(struct transfer *t, struct part *part, const struct choice *choice,
+static int source_add_part(struct transfer *t, struct part_state *part, const struct choice *choice,
 			   struct err *err)
 {
 	struct transfer_part *p = &part->pub;
@@ -320,7 +321,7 @@ int source_plan(struct transfer *t, struct err *err)
 	for (size_t i = 0; i < count; i++)
 		part_count += (size_t)choices[i].listing->partition_count;
 	t->topics = arena_array(arena, count + 1, sizeof(struct transfer_topic *));
-	t->parts = arena_array(arena, part_count + 1, sizeof(struct part *));
+	t->parts = arena_array(arena, part_count + 1, sizeof(struct part_state *));
 	t->dirty = arena_array(arena, part_count + 1, sizeof(struct transfer_part *));
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		rc = source_add(t, &choices[i], err);

@@ -31,7 +31,7 @@
 
 struct scan {
 	struct transfer *transfer;
-	int (*visit)(void *ctx, struct part *part, const struct offset_state *state,
+	int (*visit)(void *ctx, struct part_state *part, const struct offset_state *state,
 		     struct str origin, struct err *err);
 	void (*visit_placement)(void *ctx, const struct placement *);
 	void *ctx;
@@ -61,7 +61,7 @@ int transfer_need_rights(struct rights *rights, struct client *to, struct str to
 	return rc;
 }
 
-int state_missing(const struct part *part, struct err *err)
+int state_missing(const struct part_state *part, struct err *err)
 {
 	return err_set(err, E_CORRUPT,
 		       "topic " TRANSFER_STATE_TOPIC
@@ -166,7 +166,7 @@ static int scan_record(void *ctx, const struct record *r, struct err *err)
 	struct str target = offset_state_target(r->key), origin;
 	const struct topic *topic;
 	struct offset_state state;
-	struct part *part;
+	struct part_state *part;
 	int rc;
 
 	if (key_is(r->key, ROSTER_TAG, scan->transfer->options.scope))
@@ -259,7 +259,7 @@ static int scan_from(struct scan *scan, int64_t offset, struct err *err)
 }
 
 int state_scan(struct transfer *t,
-	       int (*visit)(void *ctx, struct part *part, const struct offset_state *state,
+	       int (*visit)(void *ctx, struct part_state *part, const struct offset_state *state,
 			    struct str origin, struct err *err),
 	       void *ctx, struct err *err)
 {
@@ -297,7 +297,7 @@ static int state_peek(struct client *client, struct uuid id, state_record_fn *ta
 	return rc == E_INTERRUPTED ? err_set(err, rc, "%s", err_text(rc)) : 0;
 }
 
-static int load_visit(void *ctx UNUSED, struct part *part, const struct offset_state *state,
+static int load_visit(void *ctx UNUSED, struct part_state *part, const struct offset_state *state,
 		      struct str origin UNUSED, struct err *err UNUSED)
 {
 	struct offset_walk walk = {.chunk = &state->chunk};
@@ -358,7 +358,7 @@ int transfer_is_copy_of(struct client *client, struct str name, struct uuid id, 
 	const struct str state_name = STR_LIT(TRANSFER_STATE_TOPIC);
 	struct lineage lineage = {.origin = origin};
 	struct arena arena;
-	struct plan plan;
+	struct transfer_plan plan;
 	int rc;
 
 	arena_init(&arena);
@@ -439,7 +439,7 @@ int state_place(struct transfer *t, const struct placement *placement, struct er
 	return state_send(s, err);
 }
 
-static void state_put_chunk_key(struct transfer *t, const struct part *part, int64_t number)
+static void state_put_chunk_key(struct transfer *t, const struct part_state *part, int64_t number)
 {
 	const struct topic *topic = topic_of(part->pub.topic);
 
@@ -450,7 +450,7 @@ static void state_put_chunk_key(struct transfer *t, const struct part *part, int
 	out_bytes(&t->sink.key, topic->pub.origin.data, topic->pub.origin.len);
 }
 
-static int state_write(struct transfer *t, struct part *part, bool is_sealed, struct err *err)
+static int state_write(struct transfer *t, struct part_state *part, bool is_sealed, struct err *err)
 {
 	const struct topic *topic = topic_of(part->pub.topic);
 	struct offset_state *state = &part->target.state;
@@ -463,7 +463,7 @@ static int state_write(struct transfer *t, struct part *part, bool is_sealed, st
 	return state_send(&t->sink, err);
 }
 
-int state_seal(struct transfer *t, struct part *part, struct err *err)
+int state_seal(struct transfer *t, struct part_state *part, struct err *err)
 {
 	int rc = state_write(t, part, true, err);
 
@@ -471,7 +471,7 @@ int state_seal(struct transfer *t, struct part *part, struct err *err)
 	return rc;
 }
 
-int state_save(struct transfer *t, struct part *part, struct err *err)
+int state_save(struct transfer *t, struct part_state *part, struct err *err)
 {
 	struct target_part *target = &part->target;
 	int rc = 0;

@@ -29,7 +29,7 @@ static void facts_add_chunk(struct target_facts *facts, const struct target_part
 }
 
 /* `ctx` has each partition's facts, by its number. */
-static int facts_visit(void *ctx, struct part *part, const struct offset_state *state,
+static int facts_visit(void *ctx, struct part_state *part, const struct offset_state *state,
 		       struct str origin UNUSED, struct err *err UNUSED)
 {
 	struct target_facts **facts = ctx;
@@ -39,7 +39,7 @@ static int facts_visit(void *ctx, struct part *part, const struct offset_state *
 	return 0;
 }
 
-static void facts_add_head(struct target_facts *facts, const struct part *part)
+static void facts_add_head(struct target_facts *facts, const struct part_state *part)
 {
 	const struct target_part *target = &part->target;
 
@@ -56,7 +56,7 @@ int target_facts_collect(struct transfer *t, struct target_facts *out, struct er
 
 	for (size_t i = 0; i < t->topic_count; i++) {
 		for (int32_t j = 0; j < t->topics[i]->part_count; j++) {
-			const struct part *part = part_of(t->topics[i]->parts[j]);
+			const struct part_state *part = part_of(t->topics[i]->parts[j]);
 
 			facts[part->number] = &out[i];
 			has_sealed |=

@@ -237,21 +237,22 @@ void transfer_warn(const struct transfer *t, const char *fmt, ...)
 
 /* ---- Partitions ------------------------------------------------------------------------------ */
 
-void part_touch(struct transfer *t, struct part *part)
+void part_touch(struct transfer *t, struct part_state *part)
 {
 	if (!part->is_dirty)
 		t->dirty[t->dirty_count++] = &part->pub;
 	part->is_dirty = true;
 }
 
-static void part_move(struct transfer *t, struct part *part, int64_t offset, int32_t leader_epoch)
+static void part_move(struct transfer *t, struct part_state *part, int64_t offset,
+		      int32_t leader_epoch)
 {
 	part_touch(t, part);
 	part->pub.next_offset = offset;
 	part->pub.leader_epoch = leader_epoch;
 }
 
-static void part_count_taken(struct transfer *t, struct part *part)
+static void part_count_taken(struct transfer *t, struct part_state *part)
 {
 	part->pub.copied_count += part->taken_count;
 	t->totals.record_count += part->taken_count;
@@ -259,12 +260,12 @@ static void part_count_taken(struct transfer *t, struct part *part)
 	part->taken_count = part->taken_bytes = 0;
 }
 
-static struct resume_point part_resume_point(const struct part *part)
+static struct resume_point part_resume_point(const struct part_state *part)
 {
 	return (struct resume_point){part->pub.topic->name, part->pub.index, part->pub.next_offset};
 }
 
-static void part_note_gap(struct transfer *t, struct part *part, int64_t log_start_offset)
+static void part_note_gap(struct transfer *t, struct part_state *part, int64_t log_start_offset)
 {
 	const struct transfer_reader *store = t->options.reader;
 	struct topic *topic = topic_of(part->pub.topic);
@@ -280,7 +281,7 @@ static void part_note_gap(struct transfer *t, struct part *part, int64_t log_sta
 	topic->is_gap_noted = true;
 }
 
-static int part_truncated(struct transfer *t, struct part *part, int64_t end_offset,
+static int part_truncated(struct transfer *t, struct part_state *part, int64_t end_offset,
 			  struct err *err)
 {
 	if (t->options.writer) {
@@ -304,7 +305,7 @@ static int parts_check_truncation(struct transfer *t, struct err *err)
 	int rc;
 
 	for (size_t i = 0; i < t->part_count; i++) {
-		const struct part *part = t->parts[i];
+		const struct part_state *part = t->parts[i];
 
 		checks[i].at = part_resume_point(part);
 		checks[i].end_offset = part->pub.is_skipped ? INT64_MAX : part->known_end_offset;
@@ -318,7 +319,7 @@ static int parts_check_truncation(struct transfer *t, struct err *err)
 }
 
 /* The sink has set `next_offset`. */
-static void part_note_committed(struct transfer *t, struct part *part)
+static void part_note_committed(struct transfer *t, struct part_state *part)
 {
 	struct transfer_part *p = &part->pub;
 
@@ -331,7 +332,7 @@ static void part_note_committed(struct transfer *t, struct part *part)
 	part->committed_offset = p->next_offset;
 }
 
-static void part_resume(struct transfer *t, struct part *part)
+static void part_resume(struct transfer *t, struct part_state *part)
 {
 	struct transfer_part *p = &part->pub;
 
@@ -350,8 +351,8 @@ static void part_resume(struct transfer *t, struct part *part)
 }
 
 /* Writes the batch's records below `end_offset`, and moves the partition there. */
-static int part_take(struct transfer *t, struct part *part, struct batch *batch, int64_t end_offset,
-		     int32_t leader_epoch, struct err *err)
+static int part_take(struct transfer *t, struct part_state *part, struct batch *batch,
+		     int64_t end_offset, int32_t leader_epoch, struct err *err)
 {
 	const struct relay_bounds bounds = {part->pub.next_offset, end_offset,
 					    transfer_last_timestamp(t)};
@@ -407,7 +408,7 @@ static int cluster_start(struct transfer *t, struct err *err)
 /* The reader has failed for one partition. */
 static int cluster_fail(struct transfer *t, struct span *span, struct err *err)
 {
-	struct part *part = span->owner;
+	struct part_state *part = span->owner;
 
 	reader_finish(&t->reader, span);
 	if (err->code != E_OFFSET_RANGE)
@@ -420,7 +421,7 @@ static int cluster_fail(struct transfer *t, struct span *span, struct err *err)
 static int cluster_step(struct transfer *t, int64_t timeout_ms, struct err *err)
 {
 	struct reading r;
-	struct part *part;
+	struct part_state *part;
 	int64_t end_offset;
 	int rc = reader_next(&t->reader, timeout_ms, &r, err);
 
@@ -449,7 +450,7 @@ static int cluster_step(struct transfer *t, int64_t timeout_ms, struct err *err)
 static int store_step(struct transfer *t, struct err *err)
 {
 	const struct transfer_reader *store = t->options.reader;
-	struct part *part = t->parts[t->store_index];
+	struct part_state *part = t->parts[t->store_index];
 	struct transfer_part *p = &part->pub;
 	struct batch batch;
 	int rc;
@@ -559,7 +560,7 @@ static int session_commit(struct transfer *t, struct err *err)
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; i < t->dirty_count; i++) {
-		struct part *part = part_of(t->dirty[i]);
+		struct part_state *part = part_of(t->dirty[i]);
 
 		if (part->taken_count > 0)
 			retry_note_progress(&t->retry);

@@ -54,7 +54,7 @@ struct target_part {
 	int64_t scanned_offset;
 };
 
-struct part {
+struct part_state {
 	struct transfer_part pub;
 	size_t number;            /* in t->parts */
 	int64_t start_offset;     /* where this run began; OFFSET_NONE */
@@ -87,7 +87,7 @@ struct topic {
 
 /* The offset that a run has committed for a group in a partition's target. */
 struct placement {
-	struct part *part;
+	struct part_state *part;
 	struct str group;
 	int64_t offset;
 };
@@ -128,7 +128,7 @@ struct transfer {
 	struct arena session_arena;
 	struct transfer_topic **topics; /* sorted by name */
 	size_t topic_count;
-	struct part **parts; /* topic by topic */
+	struct part_state **parts; /* topic by topic */
 	size_t part_count;
 	struct map by_target;
 	struct str *wanted_sources, *wanted_targets; /* the clients keep their metadata */
@@ -144,9 +144,9 @@ struct transfer {
 	struct sink sink;
 };
 
-static inline struct part *part_of(struct transfer_part *part)
+static inline struct part_state *part_of(struct transfer_part *part)
 {
-	return CONTAINER_OF(part, struct part, pub);
+	return CONTAINER_OF(part, struct part_state, pub);
 }
 
 static inline struct topic *topic_of(struct transfer_topic *topic)
@@ -163,11 +163,11 @@ static inline int64_t transfer_last_timestamp(const struct transfer *t)
 void transfer_note(const struct transfer *t, const char *fmt, ...) PRINTF_LIKE(2, 3);
 void transfer_warn(const struct transfer *t, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Has the next commit include the partition. */
-void part_touch(struct transfer *t, struct part *part);
+void part_touch(struct transfer *t, struct part_state *part);
 
 /* failures.c. Without options.failed nothing is skipped, and the error is returned. */
 /* Skips the partition from now on, and returns 0. What it has written may still be committed. */
-MUST_USE int part_skip(struct transfer *t, struct part *part, const struct err *why);
+MUST_USE int part_skip(struct transfer *t, struct part_state *part, const struct err *why);
 /* The same for all of a topic if `rc` is a permanent error. Any other `rc` is returned. */
 MUST_USE int topic_fail(struct transfer *t, const struct transfer_topic *topic, int rc,
 			struct err *err);
@@ -198,8 +198,8 @@ MUST_USE int groups_find_switched(struct transfer *t, struct err *err);
 /* With a cluster as the sink, when the partitions have their positions. */
 MUST_USE int losses_open(struct transfer *t, struct err *err);
 /* Before a partition moves over offsets that compaction has removed, and after any move. */
-void losses_pass_gap(struct part *part);
-void losses_reach_mark(struct transfer *t, struct part *part);
+void losses_pass_gap(struct part_state *part);
+void losses_reach_mark(struct transfer *t, struct part_state *part);
 MUST_USE int losses_renew_marks(struct transfer *t, struct err *err);
 
 /* source.c */
@@ -214,7 +214,7 @@ void sink_fini(struct sink *s);
 /* Sets each partition's position. Unless t->is_dry, it first fences earlier runs, and creates what
  * is missing. */
 MUST_USE int sink_open(struct transfer *t, struct err *err);
-MUST_USE int sink_write(struct transfer *t, struct part *part, const struct batch *batch,
+MUST_USE int sink_write(struct transfer *t, struct part_state *part, const struct batch *batch,
 			struct err *err);
 /* Commits the records and the progress of t->dirty. */
 MUST_USE int sink_commit(struct transfer *t, struct err *err);
@@ -235,13 +235,13 @@ void sink_close(struct transfer *t, bool is_done);
 /* Fills in each partition's `target`, and its `next_offset` unless it starts over. */
 MUST_USE int sink_inspect(struct transfer *t, struct arena *arena, struct err *err);
 /* Fails if the target is known not to take records. */
-MUST_USE int sink_check_writable(const struct transfer *t, const struct part *part,
+MUST_USE int sink_check_writable(const struct transfer *t, const struct part_state *part,
 				 struct err *err);
 /* Lists the offsets at `timestamp` of the target partitions that exist, by part->number; 0 for
  * others, and for skipped ones. In a session, those that are unavailable become skipped. */
 MUST_USE int sink_list_offsets(struct transfer *t, int64_t timestamp, bool read_committed,
 			       struct arena *arena, int64_t **out, struct err *err);
-static inline bool sink_has_part(const struct part *part)
+static inline bool sink_has_part(const struct part_state *part)
 {
 	return part->pub.index < topic_of(part->pub.topic)->target_part_count;
 }
@@ -250,8 +250,9 @@ static inline bool sink_has_part(const struct part *part)
 /* Calls `visit` for each committed chunk of the plan's partitions in the order
  * of writing; old versions of a chunk come too. E_EXISTS: another run has taken over. */
 MUST_USE int state_scan(struct transfer *t,
-			int (*visit)(void *ctx, struct part *part, const struct offset_state *state,
-				     struct str origin, struct err *err),
+			int (*visit)(void *ctx, struct part_state *part,
+				     const struct offset_state *state, struct str origin,
+				     struct err *err),
 			void *ctx, struct err *err);
 /* The same for placements; `group` is borrowed. */
 MUST_USE int state_scan_placements(struct transfer *t,
@@ -265,10 +266,10 @@ MUST_USE int state_find_loads(struct transfer *t, struct err *err);
 MUST_USE int state_claim(struct transfer *t, struct err *err);
 MUST_USE int state_save_roster(struct transfer *t, struct err *err);
 MUST_USE int state_place(struct transfer *t, const struct placement *placement, struct err *err);
-MUST_USE int state_seal(struct transfer *t, struct part *part, struct err *err);
+MUST_USE int state_seal(struct transfer *t, struct part_state *part, struct err *err);
 /* The head, after deleting the chunks that are no longer needed. */
-MUST_USE int state_save(struct transfer *t, struct part *part, struct err *err);
+MUST_USE int state_save(struct transfer *t, struct part_state *part, struct err *err);
 /* For a chunk that should be there. */
-int state_missing(const struct part *part, struct err *err);
+int state_missing(const struct part_state *part, struct err *err);
 
 #endif

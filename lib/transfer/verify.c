@@ -82,7 +82,7 @@ struct verifying {
 	int64_t *target_ends;
 	struct cursor source, target;
 	struct transfer_totals totals;
-	struct part *part; /* at hand */
+	struct part_state *part; /* at hand */
 };
 
 /* ---- Cursors --------------------------------------------------------------------------------- */
@@ -368,7 +368,7 @@ static int verify_run(struct verifying *v, const struct offset_run *run, struct 
 /* ---- Prefetching ----------------------------------------------------------------------------- */
 
 /* What is left to compare of a partition's source. The owner is its queue. */
-static struct span verify_source_span(struct verifying *v, const struct part *part)
+static struct span verify_source_span(struct verifying *v, const struct part_state *part)
 {
 	const struct topic *topic = topic_of(part->pub.topic);
 	struct part_check *check = &v->checks[part->number];
@@ -384,7 +384,7 @@ static struct span verify_source_span(struct verifying *v, const struct part *pa
 	};
 }
 
-static struct span verify_target_span(struct verifying *v, const struct part *part)
+static struct span verify_target_span(struct verifying *v, const struct part_state *part)
 {
 	const struct topic *topic = topic_of(part->pub.topic);
 	struct part_check *check = &v->checks[part->number];
@@ -468,7 +468,7 @@ static int verify_prefetch(struct verifying *v, size_t *index, struct err *err)
 /* ---- Waves ----------------------------------------------------------------------------------- */
 
 /* Compares a partition up to `end`, by the chunks that are held. */
-static int verify_part(struct verifying *v, struct part *part, struct offset_pair end,
+static int verify_part(struct verifying *v, struct part_state *part, struct offset_pair end,
 		       struct err *err)
 {
 	struct part_check *check = &v->checks[part->number];
@@ -499,8 +499,8 @@ static int verify_part(struct verifying *v, struct part *part, struct offset_pai
 	return verify_settle(v, rc, err);
 }
 
-static int verify_hold(struct verifying *v, struct part *part, const struct offset_chunk *chunk,
-		       struct err *err)
+static int verify_hold(struct verifying *v, struct part_state *part,
+		       const struct offset_chunk *chunk, struct err *err)
 {
 	struct part_check *check = &v->checks[part->number];
 	struct held_chunk *held = arena_alloc(&v->wave, sizeof(*held));
@@ -513,7 +513,7 @@ static int verify_hold(struct verifying *v, struct part *part, const struct offs
 	return 0;
 }
 
-static int verify_visit(void *ctx, struct part *part, const struct offset_state *state,
+static int verify_visit(void *ctx, struct part_state *part, const struct offset_state *state,
 			struct str origin UNUSED, struct err *err)
 {
 	const struct offset_state *head = &part->target.state;
@@ -536,7 +536,7 @@ static int verify_visit(void *ctx, struct part *part, const struct offset_state 
 }
 
 /* The rest of a partition: up to its head, and the records that either side has after that. */
-static int verify_end(struct verifying *v, struct part *part, struct err *err)
+static int verify_end(struct verifying *v, struct part_state *part, struct err *err)
 {
 	const struct offset_pair end = {part->known_end_offset, v->target_ends[part->number]};
 	int rc = verify_hold(v, part, &part->target.state.chunk, err);
@@ -603,7 +603,7 @@ static int verify_prepare(struct verifying *v, struct verify_result *results, st
 		results[i] = (struct verify_result){0};
 		topics[i].result = &results[i];
 		for (int32_t j = 0; j < t->topics[i]->part_count; j++) {
-			const struct part *part = part_of(t->topics[i]->parts[j]);
+			const struct part_state *part = part_of(t->topics[i]->parts[j]);
 
 			v->checks[part->number].topic = &topics[i];
 			v->checks[part->number].next_number = part->target.state.first_number;

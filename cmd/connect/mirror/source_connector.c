@@ -45,7 +45,7 @@ bool source_planner_selects(const struct source_planner *p, struct str topic)
 static int source_planner_list(struct source_planner *p, struct err *err)
 {
 	struct arena *arena = &p->flow.arena;
-	struct plan source, target;
+	struct transfer_plan source, target;
 	int rc;
 
 	if (p->topics)

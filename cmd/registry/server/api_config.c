@@ -300,7 +300,7 @@ static bool import_prepare(struct api_call *call)
 
 	json_object_foreach(call->state->subjects, subject, unused)
 	{
-		const struct group *g;
+		const struct version_group *g;
 
 		if (strcmp(subject, call->subject) != 0 &&
 		    !str_is(subject_context(subject), call->subject) &&

@@ -6,7 +6,7 @@
 static bool version_check_unused(struct api_call *call, const struct version *v, bool is_permanent,
 				 bool is_whole)
 {
-	const struct group *users = state_by_reference(call->state, v);
+	const struct version_group *users = state_by_reference(call->state, v);
 
 	for (size_t i = 0; i < users->count; i++) {
 		const struct version *user = users->versions[i];
@@ -55,7 +55,7 @@ static void version_soft_delete(struct api_call *call, const struct version *v)
 /* Compaction lets the record replace that of an earlier deletion, so it covers those versions too.
  * Versions that CLEAR_SUBJECT dropped without a tombstone would come back, and displace the schemas
  * that were imported with their ids. So might a record that was superseded under another key. */
-static void subject_soft_delete(struct api_call *call, const struct group *g)
+static void subject_soft_delete(struct api_call *call, const struct version_group *g)
 {
 	const char *name;
 	json_t *keys;
@@ -77,7 +77,7 @@ static void subject_soft_delete(struct api_call *call, const struct group *g)
 
 json_t *api_delete_subject(struct api_call *call)
 {
-	const struct group *g = state_by_subject(call->state, call->subject);
+	const struct version_group *g = state_by_subject(call->state, call->subject);
 	bool is_permanent = api_flag(call, "permanent");
 	json_t *numbers;
 

@@ -15,7 +15,7 @@ json_t *api_fail_subject(struct api_call *call)
 
 const struct version *api_find_version(struct api_call *call, bool with_deleted)
 {
-	const struct group *g = state_by_subject(call->state, call->subject);
+	const struct version_group *g = state_by_subject(call->state, call->subject);
 	const struct version *v = group_latest(g, with_deleted);
 	int32_t number = -1;
 
@@ -146,7 +146,7 @@ static bool version_has_query_properties(struct api_call *call, const struct ver
 
 json_t *api_latest_with_metadata(struct api_call *call)
 {
-	const struct group *g = state_by_subject(call->state, call->subject);
+	const struct version_group *g = state_by_subject(call->state, call->subject);
 	bool with_deleted = api_flag(call, "deleted");
 
 	if (!group_latest(g, with_deleted))
@@ -169,7 +169,7 @@ static const char *query_subject(struct api_call *call)
 }
 
 /* A version of a subject with this name, in whichever context; NULL. */
-static const struct version *group_named(const struct group *g, const char *name)
+static const struct version *group_named(const struct version_group *g, const char *name)
 {
 	for (size_t i = g->count; i-- > 0;)
 		if (strcmp(subject_name(g->versions[i]->subject), name) == 0)
@@ -179,15 +179,15 @@ static const struct version *group_named(const struct group *g, const char *name
 
 /* Each context has its own ids. For a deserializer that is unaware of contexts, the id is resolved
  * in the context in which its subject has it, else in the default context. */
-static const struct group *id_find(struct api_call *call, int32_t id)
+static const struct version_group *id_find(struct api_call *call, int32_t id)
 {
 	const char *subject = query_subject(call);
-	const struct group *own = state_by_id(call->state, subject_context(subject), id);
+	const struct version_group *own = state_by_id(call->state, subject_context(subject), id);
 
 	if (!*subject || subject_context(subject).len > 0 || group_named(own, subject))
 		return own;
 	for (const char **context = api_other_contexts(call); *context; context++) {
-		const struct group *g = state_by_id(call->state, str_of(*context), id);
+		const struct version_group *g = state_by_id(call->state, str_of(*context), id);
 
 		if (group_named(g, subject))
 			return g;
@@ -196,10 +196,10 @@ static const struct group *id_find(struct api_call *call, int32_t id)
 }
 
 /* The versions with the path's id or GUID; NULL after api_fail(). */
-static const struct group *schema_find(struct api_call *call, bool is_guid)
+static const struct version_group *schema_find(struct api_call *call, bool is_guid)
 {
 	char *word = arena_strdup(&call->arena, call->operand);
-	const struct group *g = NULL;
+	const struct version_group *g = NULL;
 	int32_t id;
 
 	for (char *p = word; *p; p++)
@@ -215,7 +215,7 @@ static const struct group *schema_find(struct api_call *call, bool is_guid)
 }
 
 /* The subject tells a client in which context to look for the references. */
-static json_t *schema_describe(struct api_call *call, const struct group *g)
+static json_t *schema_describe(struct api_call *call, const struct version_group *g)
 {
 	const char *subject = query_subject(call);
 	const struct version *v;
@@ -254,7 +254,7 @@ json_t *api_guid(struct api_call *call)
 
 json_t *api_schema_text(struct api_call *call)
 {
-	const struct group *g = schema_find(call, false);
+	const struct version_group *g = schema_find(call, false);
 
 	return g ? text_formatted(call, g->versions[0]) : NULL;
 }
@@ -290,7 +290,7 @@ static int by_context_and_id(const void *a, const void *b)
 }
 
 /* Lists the versions of a group (NULL: the call has failed) that are distinct in `order`. */
-static json_t *group_list(struct api_call *call, const struct group *g,
+static json_t *group_list(struct api_call *call, const struct version_group *g,
 			  int (*order)(const void *, const void *),
 			  json_t *(*item)(const struct version *v))
 {
@@ -347,7 +347,7 @@ static json_t *item_context_and_id(const struct version *v)
 
 json_t *api_versions(struct api_call *call)
 {
-	const struct group *g = state_by_subject(call->state, call->subject);
+	const struct version_group *g = state_by_subject(call->state, call->subject);
 
 	if (!group_latest(g, api_flag(call, "deleted") || api_flag(call, "deletedOnly")))
 		return api_fail_subject(call);
@@ -388,7 +388,8 @@ static bool subject_has_prefix(const char *subject, const char *prefix)
 }
 
 /* The latest version of each subject with the query's prefix, by subject. */
-static void subjects_select(struct api_call *call, const char *default_prefix, struct group *out)
+static void subjects_select(struct api_call *call, const char *default_prefix,
+			    struct version_group *out)
 {
 	const char *prefix = call->parameter(call->ctx, "subjectPrefix", 0), *subject;
 	json_t *unused;
@@ -403,7 +404,7 @@ static void subjects_select(struct api_call *call, const char *default_prefix, s
 				    sizeof(struct version *));
 	json_object_foreach(call->state->subjects, subject, unused)
 	{
-		const struct group *g = state_by_subject(call->state, subject);
+		const struct version_group *g = state_by_subject(call->state, subject);
 		const struct version *v = group_latest(g, !group_latest(g, false));
 
 		if (subject_has_prefix(subject, prefix))
@@ -414,7 +415,7 @@ static void subjects_select(struct api_call *call, const char *default_prefix, s
 
 json_t *api_subjects(struct api_call *call)
 {
-	struct group latest = {0};
+	struct version_group latest = {0};
 
 	subjects_select(call, ANY_CONTEXT, &latest);
 	return group_list(call, &latest, by_subject, item_subject);
@@ -423,12 +424,13 @@ json_t *api_subjects(struct api_call *call)
 json_t *api_schemas(struct api_call *call)
 {
 	bool with_deleted = api_flag(call, "deleted"), only_latest = api_flag(call, "latestOnly");
-	struct group latest = {0};
+	struct version_group latest = {0};
 	json_t *list = json_array();
 
 	subjects_select(call, "", &latest);
 	for (size_t i = 0; i < latest.count; i++) {
-		const struct group *g = state_by_subject(call->state, latest.versions[i]->subject);
+		const struct version_group *g =
+			state_by_subject(call->state, latest.versions[i]->subject);
 
 		for (size_t k = 0; k < g->count; k++) {
 			const struct version *v = g->versions[k];

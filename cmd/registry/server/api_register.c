@@ -161,7 +161,7 @@ static bool version_is_in_group(const struct api_call *call, const struct candid
 static json_t *candidate_compare(struct api_call *call, const struct candidate *c,
 				 const struct version *only)
 {
-	const struct group *g = state_by_subject(call->state, call->subject);
+	const struct version_group *g = state_by_subject(call->state, call->subject);
 	const char *level = api_level(call);
 	json_t *reasons = json_array();
 	size_t step_count = 0;
@@ -298,7 +298,7 @@ static void register_state_number(struct api_call *call, struct candidate *c, bo
 
 static bool register_choose_number(struct api_call *call, struct candidate *c, bool is_import)
 {
-	const struct group *g = state_by_subject(call->state, call->subject);
+	const struct version_group *g = state_by_subject(call->state, call->subject);
 	int64_t next = g->count > 0 ? (int64_t)group_latest(g, true)->number + 1 : 1;
 	const struct version *taken = group_version(g, c->number);
 	bool is_requested = c->number != 0;
@@ -322,7 +322,7 @@ static bool register_choose_number(struct api_call *call, struct candidate *c, b
 /* An id appears once in a subject, so soft-deleted versions with it are dropped. */
 static json_t *register_write(struct api_call *call, const struct candidate *c)
 {
-	const struct group *g = state_by_subject(call->state, call->subject);
+	const struct version_group *g = state_by_subject(call->state, call->subject);
 	enum schema_kind kind = c->source.kind;
 	json_t *value =
 		json_pack("{s:s,s:i,s:i,s:s*,s:O*,s:O*,s:s,s:b}", "subject", call->subject,

@@ -323,7 +323,7 @@ static bool metadata_is_alike(const struct candidate *c, const struct version *v
 
 /* ---- The search --------------------------------------------------------------------------- */
 
-static bool version_is_eligible(const struct candidate *c, const struct group *g,
+static bool version_is_eligible(const struct candidate *c, const struct version_group *g,
 				const struct version *v, bool with_deleted)
 {
 	if ((v->is_deleted && !with_deleted) || (c->id >= 0 && c->id != v->id))
@@ -333,7 +333,7 @@ static bool version_is_eligible(const struct candidate *c, const struct group *g
 	return c->number == 0 || c->number == v->number;
 }
 
-static const struct version *find_alike(struct candidate *c, const struct group *g,
+static const struct version *find_alike(struct candidate *c, const struct version_group *g,
 					enum likeness likeness, bool with_deleted)
 {
 	enum metadata_likeness best = METADATA_LIKENESS_COUNT;
@@ -357,7 +357,7 @@ static const struct version *find_alike(struct candidate *c, const struct group 
 
 const struct version *candidate_find(struct candidate *c, bool with_deleted)
 {
-	const struct group *g = state_by_subject(c->call->state, c->call->subject);
+	const struct version_group *g = state_by_subject(c->call->state, c->call->subject);
 	const struct version *found = NULL;
 
 	for (enum likeness l = LIKE_SPELLING; l < LIKENESS_COUNT && !found; l++) {
@@ -371,8 +371,8 @@ const struct version *candidate_find(struct candidate *c, bool with_deleted)
 
 const struct version *candidate_find_id(struct candidate *c, const json_t *metadata)
 {
-	const struct group *g = state_by_digest(c->call->state, subject_context(c->call->subject),
-						&c->digests[FORM_CANONICAL]);
+	const struct version_group *g = state_by_digest(
+		c->call->state, subject_context(c->call->subject), &c->digests[FORM_CANONICAL]);
 
 	for (enum likeness l = LIKE_SPELLING; l < LIKE_COMPARABLE; l++) {
 		for (size_t i = 0; i < g->count; i++) {

@@ -25,14 +25,14 @@ static json_int_t number_of(const json_t *reference)
 	return json_integer_value(json_object_get(reference, "version"));
 }
 
-static const struct group *subject_of(const struct state *state, const char *referrer,
-				      const json_t *reference)
+static const struct version_group *subject_of(const struct state *state, const char *referrer,
+					      const json_t *reference)
 {
 	struct arena arena;
 
 	arena_init(&arena);
 
-	const struct group *g =
+	const struct version_group *g =
 		state_by_subject(state, subject_qualify(&arena, subject_context(referrer),
 							text_of(reference, "subject")));
 

@@ -62,20 +62,21 @@ static char *key_of_digest(struct str context, const struct schema_digest *diges
 }
 
 /* Takes `key`. */
-static const struct group *group_find(const struct state *s, char *key)
+static const struct version_group *group_find(const struct state *s, char *key)
 {
-	static const struct group empty;
+	static const struct version_group empty;
 	struct map_node *node = map_get(&s->groups, key, strlen(key));
 
 	free(key);
-	return node ? CONTAINER_OF(node, struct group, node) : &empty;
+	return node ? CONTAINER_OF(node, struct version_group, node) : &empty;
 }
 
 /* Takes `key`. */
 static void group_add(struct state *s, char *key, struct version *v)
 {
 	struct map_node *node = map_get(&s->groups, key, strlen(key));
-	struct group *g = node ? CONTAINER_OF(node, struct group, node) : xcalloc(1, sizeof(*g));
+	struct version_group *g =
+		node ? CONTAINER_OF(node, struct version_group, node) : xcalloc(1, sizeof(*g));
 	size_t index = g->count;
 
 	if (node) {
@@ -89,11 +90,12 @@ static void group_add(struct state *s, char *key, struct version *v)
 		g->versions[index] = g->versions[index - 1];
 	g->versions[index] = v;
 	g->count++;
-	v->groups = grow_array(v->groups, v->group_count, &v->group_cap, sizeof(struct group *));
+	v->groups = grow_array(v->groups, v->group_count, &v->group_cap,
+			       sizeof(struct version_group *));
 	v->groups[v->group_count++] = g;
 }
 
-static void group_remove(struct state *s, struct group *g, const struct version *v)
+static void group_remove(struct state *s, struct version_group *g, const struct version *v)
 {
 	size_t index = g->count - 1;
 
@@ -110,28 +112,29 @@ static void group_remove(struct state *s, struct group *g, const struct version 
 	free(g);
 }
 
-const struct group *state_by_subject(const struct state *s, const char *subject)
+const struct version_group *state_by_subject(const struct state *s, const char *subject)
 {
 	return group_find(s, xasprintf("s%s", subject));
 }
 
-const struct group *state_by_id(const struct state *s, struct str context, int32_t id)
+const struct version_group *state_by_id(const struct state *s, struct str context, int32_t id)
 {
 	return group_find(s, key_of_id(context, id));
 }
 
-const struct group *state_by_guid(const struct state *s, const char *guid)
+const struct version_group *state_by_guid(const struct state *s, const char *guid)
 {
 	return group_find(s, xasprintf("g%s", guid));
 }
 
-const struct group *state_by_reference(const struct state *s, const struct version *referenced)
+const struct version_group *state_by_reference(const struct state *s,
+					       const struct version *referenced)
 {
 	return group_find(s, key_of_reference(referenced->subject, referenced->number));
 }
 
-const struct group *state_by_digest(const struct state *s, struct str context,
-				    const struct schema_digest *digest)
+const struct version_group *state_by_digest(const struct state *s, struct str context,
+					    const struct schema_digest *digest)
 {
 	return group_find(s, key_of_digest(context, digest));
 }
@@ -143,7 +146,7 @@ static int version_order(const void *number, const void *version)
 	return (a > b) - (a < b);
 }
 
-const struct version *group_version(const struct group *subject, int64_t number)
+const struct version *group_version(const struct version_group *subject, int64_t number)
 {
 	struct version **found = NULL;
 
@@ -153,7 +156,7 @@ const struct version *group_version(const struct group *subject, int64_t number)
 	return found ? *found : NULL;
 }
 
-const struct version *group_latest(const struct group *g, bool with_deleted)
+const struct version *group_latest(const struct version_group *g, bool with_deleted)
 {
 	for (size_t i = g->count; i-- > 0;)
 		if (with_deleted || !g->versions[i]->is_deleted)
@@ -266,7 +269,7 @@ static void version_remove(struct state *s, struct version *v)
 /* Removes the soft-deleted versions of a subject, or all of them. `subject` may be freed by it. */
 static void subject_clear(struct state *s, const char *subject, bool is_total)
 {
-	const struct group *g = state_by_subject(s, subject);
+	const struct version_group *g = state_by_subject(s, subject);
 
 	for (size_t i = g->count; i-- > 0;)
 		if (is_total || g->versions[i]->is_deleted)
@@ -382,7 +385,7 @@ static int apply_json(struct state *s, const json_t *key, json_t *value, struct 
 	} else if (strcmp(type, "SCHEMA") == 0) {
 		return apply_schema(s, subject, key, value, err);
 	} else if (strcmp(type, "DELETE_SUBJECT") == 0) {
-		const struct group *g = state_by_subject(s, subject);
+		const struct version_group *g = state_by_subject(s, subject);
 
 		for (size_t i = 0; i < g->count; i++)
 			g->versions[i]->is_deleted |=

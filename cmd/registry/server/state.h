@@ -34,12 +34,12 @@ struct version {
 	/* Of its forms: FORM_CANONICAL at once, the others when candidate.c needs them. */
 	struct schema_digest digests[FORM_COMPARED_COUNT];
 	bool has_digest[FORM_COMPARED_COUNT];
-	struct group **groups;
+	struct version_group **groups;
 	size_t group_count, group_cap;
 };
 
 /* Versions that have something in common, ordered by number. */
-struct group {
+struct version_group {
 	struct map_node node;
 	char *key;
 	struct version **versions;
@@ -71,18 +71,19 @@ void state_fini(struct state *s);
 MUST_USE int state_apply(struct state *s, struct slice key, struct slice value, struct err *err);
 
 /* These include soft-deleted versions, and return an empty group if there are none. */
-const struct group *state_by_subject(const struct state *s, const char *subject);
-const struct group *state_by_id(const struct state *s, struct str context, int32_t id);
-const struct group *state_by_guid(const struct state *s, const char *guid);
-const struct group *state_by_reference(const struct state *s, const struct version *referenced);
+const struct version_group *state_by_subject(const struct state *s, const char *subject);
+const struct version_group *state_by_id(const struct state *s, struct str context, int32_t id);
+const struct version_group *state_by_guid(const struct state *s, const char *guid);
+const struct version_group *state_by_reference(const struct state *s,
+					       const struct version *referenced);
 /* Versions whose FORM_CANONICAL has this digest. */
-const struct group *state_by_digest(const struct state *s, struct str context,
-				    const struct schema_digest *digest);
+const struct version_group *state_by_digest(const struct state *s, struct str context,
+					    const struct schema_digest *digest);
 /* 0 if the context has had no schema. */
 int32_t state_max_id(const struct state *s, struct str context);
 /* NULL: there is none. */
-const struct version *group_version(const struct group *subject, int64_t number);
-const struct version *group_latest(const struct group *g, bool with_deleted);
+const struct version *group_version(const struct version_group *subject, int64_t number);
+const struct version *group_latest(const struct version_group *g, bool with_deleted);
 
 /* Describes the value of a valid SCHEMA record, which it borrows; without its digests. */
 void version_init(struct version *v, json_t *value);

@@ -196,7 +196,7 @@ static char *state_dump(const struct state *s)
 	char *text;
 
 	for (size_t i = 0; i < ARRAY_LEN(subjects); i++) {
-		const struct group *g = state_by_subject(s, subjects[i]);
+		const struct version_group *g = state_by_subject(s, subjects[i]);
 
 		json_object_set_new(all, subjects[i], json_array());
 		for (size_t k = 0; k < g->count; k++) {
