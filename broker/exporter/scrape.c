@@ -92,7 +92,7 @@ static void scrape_partition(struct scrape *scrape, const struct shard *s,
 	}
 	scrape->partitions[scrape->partition_count++] = (struct scraped_partition){
 		.topic = str_dup(&scrape->arena, p->topic),
-		.index = p->index,
+		.partition = p->index,
 		.is_leader = partition_is_leader(p),
 		.is_preferred = p->isr.replica_count > 0 && p->leader_id == p->isr.replicas[0],
 		.is_under_replicated = scrape_is_under_replicated(s, p),
@@ -169,14 +169,6 @@ static void scrape_shard(struct shard *s, void *arg)
 
 /* ---- On the caller's thread ----------------------------------------------------------------- */
 
-static int partition_order(const void *a, const void *b)
-{
-	const struct scraped_partition *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
-
-	return order ? order : (x->index > y->index) - (x->index < y->index);
-}
-
 static const char *partition_labels(struct scrape *scrape, struct out *labels, struct str topic,
 				    int32_t partition)
 {
@@ -190,13 +182,13 @@ static void scrape_label_partitions(struct scrape *scrape)
 	struct out labels;
 
 	qsort(scrape->partitions, scrape->partition_count, sizeof(*scrape->partitions),
-	      partition_order);
+	      topic_partition_order);
 	out_init(&labels, LABELS_BYTES_MAX);
 	for (size_t i = 0; i < scrape->partition_count; i++) {
 		struct scraped_partition *p = &scrape->partitions[i];
 
 		out_reset(&labels);
-		p->labels = partition_labels(scrape, &labels, p->topic, p->index);
+		p->labels = partition_labels(scrape, &labels, p->topic, p->partition);
 	}
 	out_fini(&labels);
 }
@@ -204,12 +196,12 @@ static void scrape_label_partitions(struct scrape *scrape)
 /* The high watermark of the local replica; -1: there is none. */
 static int64_t own_end_offset(const struct scrape *scrape, const struct scraped_offset *o)
 {
-	const struct scraped_partition wanted = {.topic = o->topic, .index = o->partition};
+	const struct scraped_partition wanted = {.topic = o->topic, .partition = o->partition};
 	const struct scraped_partition *p =
 		scrape->partition_count == 0
 			? NULL
 			: bsearch(&wanted, scrape->partitions, scrape->partition_count,
-				  sizeof(wanted), partition_order);
+				  sizeof(wanted), topic_partition_order);
 
 	return p ? p->high_watermark : -1;
 }
@@ -220,9 +212,9 @@ static size_t ends_unique(struct scraped_end *ends, size_t count)
 	size_t kept = 0;
 
 	if (count > 1)
-		qsort(ends, count, sizeof(*ends), scraped_end_order);
+		qsort(ends, count, sizeof(*ends), topic_partition_order);
 	for (size_t i = 0; i < count; i++)
-		if (kept == 0 || scraped_end_order(&ends[i], &ends[kept - 1]) != 0)
+		if (kept == 0 || topic_partition_order(&ends[i], &ends[kept - 1]) != 0)
 			ends[kept++] = ends[i];
 	return kept;
 }
@@ -253,7 +245,7 @@ static void scrape_find_ends(struct scrape *scrape, struct end_asker *asker)
 		struct scraped_offset *o = &scrape->offsets[i];
 		const struct scraped_end wanted = {.topic = o->topic, .partition = o->partition};
 		const struct scraped_end *end =
-			bsearch(&wanted, ends, count, sizeof(*ends), scraped_end_order);
+			bsearch(&wanted, ends, count, sizeof(*ends), topic_partition_order);
 
 		if (end)
 			o->end_offset = end->offset;

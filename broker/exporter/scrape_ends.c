@@ -26,21 +26,7 @@ struct end_ask {
 	uv_sem_t done;
 };
 
-int scraped_end_order(const void *a, const void *b)
-{
-	const struct scraped_end *x = a, *y = b;
-	int order = str_cmp(x->topic, y->topic);
-
-	return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
-
 /* ---- On the shard --------------------------------------------------------------------------- */
-
-static int pointed_end_order(const void *a, const void *b)
-{
-	return scraped_end_order(*(const struct scraped_end *const *)a,
-				 *(const struct scraped_end *const *)b);
-}
 
 /* The items as a sorted array. */
 static struct scraped_end **sorted_ends(const struct list_node *list, struct arena *arena,
@@ -56,7 +42,7 @@ static struct scraped_end **sorted_ends(const struct list_node *list, struct are
 	LIST_FOREACH (list, end, struct scraped_end, item.link)
 		ends[(*count)++] = end;
 	if (*count > 1)
-		qsort(ends, *count, sizeof(*ends), pointed_end_order);
+		qsort(ends, *count, sizeof(*ends), topic_partition_pointer_order);
 	return ends;
 }
 
@@ -104,8 +90,8 @@ static void ends_fill(struct scraped_end **ends, size_t count,
 			const struct scraped_end wanted = {.topic = r->topics[i].name,
 							   .partition = p->partition_index};
 			const struct scraped_end *key = &wanted;
-			struct scraped_end **found =
-				bsearch(&key, ends, count, sizeof(*ends), pointed_end_order);
+			struct scraped_end **found = bsearch(&key, ends, count, sizeof(*ends),
+							     topic_partition_pointer_order);
 
 			if (found && p->error_code == KERR_NONE)
 				(*found)->offset = p->offset;

@@ -2,6 +2,7 @@
 #ifndef KAVKA_BROKER_EXPORTER_SCRAPE_INT_H
 #define KAVKA_BROKER_EXPORTER_SCRAPE_INT_H
 
+#include "base/topic_partition.h"
 #include "control_plane/control.h"
 #include "coordinator/node_queue.h"
 #include "exporter/scrape.h"
@@ -11,7 +12,7 @@
 
 struct scraped_partition {
 	struct str topic;
-	int32_t index;
+	int32_t partition;
 	const char *labels; /* of its lines */
 	bool is_leader, is_preferred, is_under_replicated;
 	bool has_late_txn; /* a transaction has been open for longer than the maximum timeout */
@@ -20,6 +21,8 @@ struct scraped_partition {
 	bool has_remote; /* it is tiered, and led here */
 	struct remote_status remote;
 };
+
+ASSERT_TOPIC_PARTITION(struct scraped_partition);
 
 struct scraped_offset {
 	struct str group_id, topic;
@@ -31,12 +34,14 @@ struct scraped_offset {
 
 /* The end offset of a partition without a local replica. */
 struct scraped_end {
-	struct node_item item;
-	struct end_ask *ask;
 	struct str topic;
 	int32_t partition;
 	int64_t offset; /* -1: unknown */
+	struct node_item item;
+	struct end_ask *ask;
 };
+
+ASSERT_TOPIC_PARTITION(struct scraped_end);
 
 /* Open connections by listener and client. */
 struct scraped_software {
@@ -59,7 +64,7 @@ struct scrape {
 	struct map software; /* struct scraped_software */
 	unsigned answers_ready;
 
-	struct scraped_partition *partitions; /* by topic and index; without offline ones */
+	struct scraped_partition *partitions; /* sorted; without offline ones */
 	size_t partition_count, partition_cap;
 	unsigned offline_count;
 	struct replica_stats replicas;
@@ -82,7 +87,6 @@ struct end_asker *end_asker_new(const struct scrape_source *source);
 void end_asker_free(struct end_asker *a); /* NULL is fine; the shards must be running */
 /* Fills in the offsets. Waits for the leaders, with a short timeout. */
 void end_asker_run(struct end_asker *a, struct scraped_end *ends, size_t count);
-int scraped_end_order(const void *a, const void *b); /* by topic and partition */
 
 /* ---- scrape_print.c -------------------------------------------------------------------------- */
 

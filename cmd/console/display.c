@@ -2,6 +2,7 @@
 #include "cmd/cli/terminal/terminal.h"
 #include "cmd/console/console_int.h"
 
+#include "base/affix.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "output/escape.h"
@@ -25,13 +26,6 @@
 static bool display_is_interrupted(void)
 {
 	return signals_state() >= SIGNALS_STOPPING;
-}
-
-static bool format_ends_line(const char *format)
-{
-	size_t len = strlen(format);
-
-	return len >= 2 && strcmp(format + len - 2, "\\n") == 0;
 }
 
 static void display_stop_filter(struct display *d)
@@ -59,7 +53,7 @@ int display_configure(struct console *c, const struct console_args *args, struct
 
 	d->args = *args;
 	/* The prompt would overwrite an unterminated line. */
-	if (format && !format_ends_line(format))
+	if (format && !text_ends_with(format, "\\n"))
 		d->args.formatter.format = arena_printf(&c->run->arena, "%s\\n", format);
 	if (has_registry && !serde_format(&registry, SERDE_KEY))
 		registry.key_format = SERDE_AUTO;

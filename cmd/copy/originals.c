@@ -2,6 +2,7 @@
  * as one range, and all ranges in one round trip. */
 #include "cmd/copy/copy_int.h"
 
+#include "base/topic_partition.h"
 #include "client/admin/admin.h"
 
 #include <stdlib.h>
@@ -79,14 +80,14 @@ static int originals_peek(struct originals *o, struct client *client, bool fails
 	return o->count > 0 ? peek_run(&peek, err) : 0;
 }
 
+ASSERT_TOPIC_PARTITION(struct dead_letter);
+
 static int letter_order(const void *left, const void *right)
 {
 	const struct dead_letter *a = left, *b = right;
-	int order = str_cmp(a->topic, b->topic);
+	int order = topic_partition_order(a, b);
 
-	if (order == 0)
-		order = (a->partition > b->partition) - (a->partition < b->partition);
-	return order ? order : (a->offset > b->offset) - (a->offset < b->offset);
+	return order ? order : int64_order(&a->offset, &b->offset);
 }
 
 int originals_fetch(struct originals *o, struct client *client, struct dead_letter *letters,

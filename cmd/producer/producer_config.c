@@ -7,6 +7,7 @@
 #include "cmd/producer/apache.h"
 #include "cmd/producer/producer_int.h"
 
+#include "base/hex.h"
 #include "output/print.h"
 
 #include <ctype.h>
@@ -106,9 +107,9 @@ static int escape_parse(const char **text)
 	static const char letters[] = "0nrt\\", bytes[] = "\0\n\r\t\\";
 	const char *s = *text, *letter = strchr(letters, s[0]);
 
-	if (s[0] == 'x' && isxdigit((uint8_t)s[1]) && isxdigit((uint8_t)s[2])) {
+	if (s[0] == 'x' && hex_byte(s + 1) >= 0) {
 		*text += strlen("xHH");
-		return (int)strtol((const char[]){s[1], s[2], '\0'}, NULL, 16);
+		return hex_byte(s + 1);
 	}
 	/* \036 is octal for printf and decimal for kcat. */
 	if (!s[0] || !letter || (s[0] == '0' && isdigit((uint8_t)s[1])))

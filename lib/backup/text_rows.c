@@ -1,5 +1,7 @@
 #include "backup/text_rows.h"
 
+#include "base/hex.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -80,17 +82,17 @@ struct str text_rows_str(struct text_rows *r)
 		return STR_LIT("");
 	text = arena_strndup(r->arena, field.data, field.len);
 	for (size_t i = 0; i < field.len; i++) {
-		char byte = text[i];
+		int byte = (uint8_t)text[i];
 
 		if (byte == '%') {
-			if (!isxdigit((uint8_t)text[i + 1]) || !isxdigit((uint8_t)text[i + 2])) {
+			byte = hex_byte(text + i + 1);
+			if (byte < 0) {
 				r->is_bad = true;
 				return STR_LIT("");
 			}
-			byte = (char)strtol((char[]){text[i + 1], text[i + 2], '\0'}, NULL, 16);
 			i += 2;
 		}
-		text[len++] = byte;
+		text[len++] = (char)byte;
 	}
 	text[len] = '\0';
 	return (struct str){text, len};

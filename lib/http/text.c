@@ -1,5 +1,7 @@
 #include "http/text.h"
 
+#include "base/hex.h"
+
 #include <ctype.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -47,11 +49,9 @@ const char *http_percent_decode(struct arena *arena, struct str text)
 
 	for (size_t i = 0; i < text.len; i++) {
 		const char *at = text.data + i;
+		int byte = *at == '%' && i + 2 < text.len ? hex_byte(at + 1) : -1;
 
-		if (*at == '%' && i + 2 < text.len && isxdigit((uint8_t)at[1]) &&
-		    isxdigit((uint8_t)at[2])) {
-			long byte = strtol((char[]){at[1], at[2], '\0'}, NULL, 16);
-
+		if (byte >= 0) {
 			*end++ = (char)(byte ? byte : 0xff);
 			i += 2;
 		} else {

@@ -1,11 +1,10 @@
 #include "schema/json_schema.h"
 
 #include "base/buf.h"
+#include "base/hex.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "json/load.h"
-
-#include <ctype.h>
 
 #define PARTS_MAX 16 /* of one schema: $ref, three combinators, not, enum, const and the types */
 
@@ -131,11 +130,8 @@ static json_t *pointer_follow(struct arena *arena, json_t *json, const char *poi
 		for (pointer++; *pointer && *pointer != '/'; pointer++) {
 			if (pointer[0] == '~' && (pointer[1] == '0' || pointer[1] == '1')) {
 				token[len++] = *++pointer == '0' ? '~' : '/';
-			} else if (pointer[0] == '%' && isxdigit((uint8_t)pointer[1]) &&
-				   isxdigit((uint8_t)pointer[2])) {
-				char digits[] = {pointer[1], pointer[2], '\0'};
-
-				token[len++] = (char)strtol(digits, NULL, 16);
+			} else if (pointer[0] == '%' && hex_byte(pointer + 1) >= 0) {
+				token[len++] = (char)hex_byte(pointer + 1);
 				pointer += 2;
 			} else {
 				token[len++] = *pointer;

@@ -1,10 +1,10 @@
 #include "cmd/connect/postgres/jdbc_url.h"
 
+#include "base/hex.h"
 #include "base/host_port.h"
 #include "cmd/connect/config.h"
 #include "http/text.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -112,10 +112,12 @@ static int percent_decode(char *text, struct err *err)
 			*to = (char)(*at == '+' ? ' ' : *at);
 			continue;
 		}
-		if (!isxdigit((unsigned char)at[1]) || !isxdigit((unsigned char)at[2]) ||
-		    (at[1] == '0' && at[2] == '0'))
+
+		int byte = hex_byte(at + 1);
+
+		if (byte <= 0)
 			return err_set(err, E_INVALID, "a %% in the URL must be written as %%25");
-		*to = (char)strtol((char[]){at[1], at[2], '\0'}, NULL, 16);
+		*to = (char)byte;
 		at += 2;
 	}
 	*to = '\0';
