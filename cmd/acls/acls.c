@@ -95,13 +95,14 @@ static const struct opt acls_opts[] = {
 static const struct command *const acls_verbs[] = {
 	VERB("list", .also = "ls show describe get", .flag = "list", .act = acls_list,
 	     .is_read_only = true, .object = "topic", .words = "[topic ...]",
-	     .summary = "list ACLs", .options = "principal", .ignores = "operation",
+	     .summary = "list ACLs", .options = "principal resource-pattern-type",
+	     .ignores = "operation",
 	     .most_used = "principal group cluster resource-pattern-type json",
 	     .examples = EXAMPLES({"kavka acls list orders", "list the ACLs of a topic"})),
 	VERB("add", .also = "create grant", .flag = "add", .act = acls_add, .object = "topic",
 	     .words = "[topic ...]", .summary = "add ACLs",
 	     .options = "allow-principal deny-principal allow-host deny-host operation producer "
-			"consumer idempotent dry-run",
+			"consumer idempotent resource-pattern-type dry-run",
 	     .most_used = "allow-principal deny-principal operation producer consumer group "
 			  "cluster resource-pattern-type",
 	     .examples = EXAMPLES(
@@ -110,7 +111,7 @@ static const struct command *const acls_verbs[] = {
 	VERB("remove", .also = "rm delete revoke", .flag = "remove", .act = acls_remove,
 	     .object = "topic", .words = "[topic ...]", .summary = "remove ACLs",
 	     .options = "allow-principal deny-principal allow-host deny-host operation producer "
-			"consumer idempotent dry-run",
+			"consumer idempotent resource-pattern-type dry-run",
 	     .most_used = "allow-principal deny-principal operation producer consumer group "
 			  "cluster resource-pattern-type force",
 	     .examples =
@@ -236,12 +237,10 @@ static int check_roles(const struct acls_args *args, struct err *err)
 	return 0;
 }
 
-static int check_access(const struct run *run, const struct acls_args *args, struct err *err)
+static int check_access(const struct acls_args *args, struct err *err)
 {
 	struct in6_addr address;
 
-	if (opt_given(run, "resource-pattern-type"))
-		return err_set(err, E_USAGE, "check has no option --resource-pattern-type");
 	if (args->principals.count > 1)
 		return err_set(err, E_USAGE, "check takes only one --principal");
 	if (args->principals.count == 0 && args->cluster.bootstrap_controller)
@@ -273,7 +272,7 @@ static int acls_check(const struct run *run, const struct acls_args *args, struc
 		rc = opt_conflict(run, "consumer", "operation deny-principal deny-host", err);
 	if (rc < 0)
 		return rc;
-	return verb_is(run, "check") ? check_access(run, args, err) : check_roles(args, err);
+	return verb_is(run, "check") ? check_access(args, err) : check_roles(args, err);
 }
 
 static int check_wanted(const struct run *run, const struct wanted_list *wanted, struct err *err)

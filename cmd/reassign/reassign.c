@@ -157,7 +157,7 @@ static const struct action {
 	 "disallow-replication-factor-change",
 	 reassign_execute},
 	{"drain", "", AWAY_TAKES, reassign_spread},
-	{"to", "topic", AWAY_TAKES, reassign_spread},
+	{"to", "", AWAY_TAKES, reassign_spread},
 	{"replication-factor", "", BALANCE_TAKES, reassign_spread},
 	{"balance", "", BALANCE_TAKES, reassign_spread},
 	{"clear-throttles", "", "", reassign_clear_throttles},

@@ -71,6 +71,9 @@ add()
 	run -2 k acls check "$T" -g "$T" --producer
 	run -2 k acls check "$T" -g "$T" --operation Write
 	run -2 k acls check "$T" --resource-pattern-type prefixed
+	[[ $output == *"check has no option --resource-pattern-type"* ]]
+	run -0 "$KAVKA_BIN" acls check --help
+	[[ $output == *--principal* && $output != *--resource-pattern-type* ]]
 	run -2 k acls check "$T" --principal User:a --principal User:b
 	run -2 k acls check "$T" --principal User:a --client-host localhost
 	run -2 k acls check "$T" --client-host 127.0.0.1
