@@ -45,9 +45,8 @@ static void tell_state(struct doctor *d, const char *id, const struct group_view
 			g->member_count == 1 ? "" : "s");
 }
 
-/* The targets of `peek` are the partitions with a lag. */
-static void check_age(struct doctor *d, const char *id, struct peek *peek, bool is_lag_partial,
-		      bool may_be_acknowledged)
+/* The targets of `peek` are the partitions with a lag; their owners are the lag_offsets. */
+static void check_age(struct doctor *d, const char *id, struct peek *peek, bool is_lag_partial)
 {
 	const struct peek_target *oldest = NULL, *unknown = NULL;
 	struct age max = {.has_unknown = is_lag_partial};
@@ -75,7 +74,9 @@ static void check_age(struct doctor *d, const char *id, struct peek *peek, bool 
 			max.has_unknown ? "at least " : "", text, oldest->first_offset,
 			STR(oldest->topic), oldest->partition,
 			oldest->is_blocked ? ", at or behind an open transaction" : "",
-			may_be_acknowledged ? ", but it may have been acknowledged" : "");
+			lag_omits_acknowledged(*(const struct lag_offsets *)oldest->owner)
+				? ", but it may have been acknowledged"
+				: "");
 	if (unknown)
 		finding(d, LEVEL_INFO, "group", id, NULL,
 			"the age of its unread records in %.*s-%d is not known: %s",
@@ -121,7 +122,6 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 	int64_t worst = 0;
 	size_t count, lost = 0, counted = 0, unknown = 0;
 	struct peek peek = {.client = d->client, .mode = PEEK_NOT_ABORTED, .fails_fast = true};
-	bool may_be_acknowledged = false;
 	const char *where = "", *scope = finding_scope(d);
 	struct err err = {0};
 
@@ -149,13 +149,12 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 		counted += !lag.has_unknown && (at.committed >= 0 || lag.known > 0);
 		if (at.committed >= 0 && at.end >= 0)
 			lost += lag.removed > 0 || at.committed > at.end;
-		if (lag.known > 0) {
-			peek.targets[peek.count++] =
-				(struct peek_target){.topic = p->topic,
-						     .partition = p->partition,
-						     .offset = MAX(at.committed, at.start)};
-			may_be_acknowledged |= lag_omits_acknowledged(at);
-		}
+		if (lag.known > 0)
+			peek.targets[peek.count++] = (struct peek_target){
+				.topic = p->topic,
+				.partition = p->partition,
+				.offset = MAX(at.committed, at.start),
+				.owner = arena_memdup(&d->run->arena, &at, sizeof(at))};
 		if (lag.known > worst) {
 			worst = lag.known;
 			where = arena_printf(&d->run->arena, ", most of it in %.*s-%d",
@@ -185,7 +184,7 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 		"%s%" PRId64 " records behind in %zu %spartition%s%s", unknown ? "at least " : "",
 		sum.known, counted, scope, counted == 1 ? "" : "s", where);
 	if (peek.count > 0)
-		check_age(d, id, &peek, unknown > 0, may_be_acknowledged);
+		check_age(d, id, &peek, unknown > 0);
 }
 
 void doctor_group(struct doctor *d, const char *id)

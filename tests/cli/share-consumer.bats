@@ -87,7 +87,8 @@ count_is()
 	[[ $output != *acknowledged* ]]
 	run "$KAVKA_BIN" doctor --group "$T" -b "$BROKER"
 	[[ $output == *"oldest unread record"* && $output != *acknowledged* ]]
-	"$KAVKA_BIN" groups describe "$T" --age --watch=0.1 -b "$BROKER" >watched 2>notes 3>&- &
+	timeout 300 "$KAVKA_BIN" groups describe "$T" --age --watch=0.1 -b "$BROKER" \
+		>watched 2>notes 3>&- &
 	pid=$!
 	wait_for 30 test -s watched
 	[ ! -s notes ]
