@@ -369,11 +369,9 @@ node_configure()
 }
 
 # break_nodes ID...: restarts nodes 1 and 2 after a wrong path in these nodes' dynamic config `key`.
-# Node 1 leads, unless it resigns.
 break_nodes()
 {
 	key=listener.name.controller.ssl.truststore.location
-	printf '%s\n' controller.quorum.{election,fetch}.timeout.ms=600000 >>2.properties
 	for id in 1 2; do node_start "$id"; done
 	nodes_wait 1 2
 	for id in "$@"; do node_configure "$id" --add-config "$key=$PWD/typo"; done
@@ -395,6 +393,8 @@ break_nodes()
 
 @test "tls: a controller whose dynamic stores cannot be loaded leaves the lead to another" {
 	format_nodes
+	# Node 1 leads, unless it resigns.
+	printf '%s\n' controller.quorum.{election,fetch}.timeout.ms=600000 >>2.properties
 	break_nodes 1
 	nodes_wait 1 2
 }
