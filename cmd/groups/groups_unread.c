@@ -58,14 +58,8 @@ static int unread_run(struct groups *g, struct peek *peek, struct err *err)
 
 bool group_unread_is_inexact(const struct group_view *view)
 {
-	for (unsigned i = 0; view->type == GROUP_SHARE && i < view->partition_count; i++) {
-		const struct group_partition *p = &view->partitions[i];
-		const struct lag_offsets at = {.committed = p->committed,
-					       .start = p->start,
-					       .end = p->end,
-					       .share_lag = p->lag};
-
-		if (p->unread && lag_omits_acknowledged(at))
+	for (unsigned i = 0; i < view->partition_count; i++) {
+		if (group_partition_age(view, &view->partitions[i]).is_inexact)
 			return true;
 	}
 	return false;

@@ -108,6 +108,8 @@ static json_t *state_offsets(const struct top_group *g, int64_t now_ms)
 		else if (p->age.known_ms > 0)
 			json_object_set_new(one, "unreadSince",
 					    json_integer(now_ms - p->age.known_ms));
+		if (p->age.is_inexact)
+			json_object_set_new(one, "ageInexact", json_true());
 		json_array_append_new(all, one);
 	}
 	return all;

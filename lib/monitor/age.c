@@ -32,12 +32,16 @@ const char *age_unknown_reason(const struct peek_target *t)
 
 void age_add(struct age *max, struct age part)
 {
-	max->known_ms = MAX(max->known_ms, part.known_ms);
+	if (part.known_ms > max->known_ms) {
+		max->known_ms = part.known_ms;
+		max->is_inexact = part.is_inexact;
+	}
 	max->has_unknown |= part.has_unknown;
 }
 
 void age_text(char text[FIGURE_MAX], struct age age)
 {
+	const char *prefix = age.has_unknown ? ">=" : "";
 	char duration[FIGURE_MAX];
 
 	if (age.has_unknown && age.known_ms == 0) {
@@ -45,16 +49,17 @@ void age_text(char text[FIGURE_MAX], struct age age)
 		return;
 	}
 	figure_duration(duration, age.known_ms / 1000);
-	snprintf(text, FIGURE_MAX, "%s%.25s", age.has_unknown ? ">=" : "", duration);
+	snprintf(text, FIGURE_MAX, "%s%.25s", age.is_inexact ? "~" : prefix, duration);
 }
 
 void age_json(struct json_out *j, struct age age)
 {
-	if (!age.has_unknown) {
+	if (age.has_unknown)
+		json_out_null(j, "ageMs");
+	else
 		json_out_int(j, "ageMs", age.known_ms);
-		return;
-	}
-	json_out_null(j, "ageMs");
-	if (age.known_ms > 0)
+	if (age.has_unknown && age.known_ms > 0)
 		json_out_int(j, "minimumAgeMs", age.known_ms);
+	if (age.is_inexact)
+		json_out_bool(j, "ageInexact", true);
 }

@@ -15,6 +15,7 @@ struct peek_target;
 struct age {
 	int64_t known_ms;
 	bool has_unknown;
+	bool is_inexact; /* known_ms may be that of a record which a share group has acknowledged */
 };
 
 #define AGE_UNKNOWN ((struct age){.has_unknown = true})
@@ -27,9 +28,10 @@ struct age age_of_peek(const struct peek_target *t, int64_t now_ms);
 const char *age_unknown_reason(const struct peek_target *t);
 void age_add(struct age *max, struct age part);
 
-/* "2h05m"; ">=2h05m" if a part is unknown, and "-" if no age is known besides. */
+/* "2h05m"; ">=2h05m" if a part is unknown, and "-" if no age is known besides; "~2h05m" if it is
+ * inexact, and so no lower bound. */
 void age_text(char text[FIGURE_MAX], struct age age);
-/* Writes ageMs, then minimumAgeMs if that is null and a part is known. */
+/* Writes ageMs, then minimumAgeMs if that is null and a part is known, then ageInexact if true. */
 void age_json(struct json_out *j, struct age age);
 
 #endif

@@ -32,6 +32,13 @@ has_more_lines()
 	[ "$(wc -l <"$2")" -gt "$1" ]
 }
 
+# top_marks_age true|null: top knows the age of the test's group, with this ageInexact.
+top_marks_age()
+{
+	"$KAVKA_BIN" top --once --json -b "$BROKER" |
+		jq -e ".groups[] | select(.group == \"$T\") | .ageMs > 0 and .ageInexact == $1"
+}
+
 # have_lines COUNT FILE...: the files have at least so many distinct lines.
 have_lines()
 {
@@ -79,7 +86,7 @@ count_is()
 	[[ $output == *"0 records behind"* && $output != *"out of range"* ]]
 }
 
-@test "share-consumer: peek, --age and doctor say when they may show acknowledged records" {
+@test "share-consumer: peek, --age, top and doctor say when they may show acknowledged records" {
 	seq 1 6 | put "$T"
 	group_from_beginning "$T"
 	share_consumer --topic "$T" --group "$T" --max-messages 6 --release
@@ -87,6 +94,7 @@ count_is()
 	[[ $output != *acknowledged* ]]
 	run "$KAVKA_BIN" doctor --group "$T" -b "$BROKER"
 	[[ $output == *"oldest unread record"* && $output != *acknowledged* ]]
+	top_marks_age null
 	timeout 300 "$KAVKA_BIN" groups describe "$T" --age --watch=0.1 -b "$BROKER" \
 		>watched 2>notes 3>&- &
 	pid=$!
@@ -97,11 +105,13 @@ count_is()
 	run -0 "$KAVKA_BIN" groups describe "$T" -b "$BROKER"
 	[[ $output != *acknowledged* ]]
 	run -0 --separate-stderr "$KAVKA_BIN" groups describe "$T" --age -b "$BROKER"
+	[[ $output == *" ~"[0-9]*s* ]]
 	err_has "may include acknowledged records"
 	run -0 --separate-stderr "$KAVKA_BIN" groups peek "$T" -b "$BROKER"
 	err_has "may include acknowledged records"
 	run "$KAVKA_BIN" doctor --group "$T" -b "$BROKER"
 	[[ $output == *"oldest unread record"*"but it may have been acknowledged"* ]]
+	top_marks_age true
 	# The watch began before the acknowledgements, and notes them once.
 	wait_for 30 test -s notes
 	wait_for 30 has_more_lines "$(wc -l <watched)" watched

@@ -26,6 +26,14 @@ function groupAge({ offsets, totalLag }) {
 	return ages.reduce((a, b) => Math.max(a, b), 0);
 }
 
+/* Brokers do not report which records a share group has acknowledged. */
+const ageNote = [
+	"Note",
+	(item) => item.ageInexact,
+	(isInexact) => (isInexact ? "that record may be acknowledged" : ""),
+	"prose optional",
+];
+
 function allGroups() {
 	const search = el("input", {
 		type: "search",
@@ -45,6 +53,7 @@ function allGroups() {
 			["Known lag", (group) => group.minimumLag, count, "number optional"],
 			["Removed unread", (group) => group.removedRecords, count, "number optional"],
 			["Oldest unread", groupAge, duration, "number"],
+			ageNote,
 			["Reads/s", (group) => group.readPerSecond, rate, "number minor"],
 			["Protocol", (group) => group.type ?? unknown, String, "minor"],
 		],
@@ -228,6 +237,7 @@ function oneGroup(group) {
 			["Lag", (one) => one.lag, count, "number"],
 			["Removed unread", (one) => one.removedRecords, count, "number optional"],
 			["Oldest unread", age, duration, "number"],
+			ageNote,
 			["Consumer", (one) => one.readers.join(", ") || "none", String, "minor"],
 		],
 	});

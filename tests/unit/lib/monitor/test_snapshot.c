@@ -268,6 +268,34 @@ static void test_acknowledged_records_do_not_count_as_removed(void **state)
 	assert_int_equal(lag_of_partition(without_end).removed, 0);
 }
 
+static void test_an_age_is_marked_only_if_the_oldest_part_is_inexact(void **state)
+{
+	static const struct {
+		struct age other;
+		const char *text;
+	} cases[] = {
+		{{.known_ms = 3000}, "~5s"},
+		{{.known_ms = 7000}, "7s"},
+		{{.has_unknown = true}, "~5s"},
+		{{.known_ms = 7000, .has_unknown = true}, ">=7s"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		const struct age parts[] = {{.known_ms = 5000, .is_inexact = true}, cases[i].other};
+
+		for (size_t first = 0; first < 2; first++) {
+			struct age max = {0};
+			char text[FIGURE_MAX];
+
+			age_add(&max, parts[first]);
+			age_add(&max, parts[1 - first]);
+			age_text(text, max);
+			assert_string_equal(text, cases[i].text);
+		}
+	}
+}
+
 /* Group g has read 5 records in each of the two partitions of t. */
 static const struct snapshot *take_partitions(struct top_model *m, const char *partitions,
 					      const char *offsets_partitions)
@@ -426,6 +454,7 @@ int main(void)
 		cmocka_unit_test(test_lag_of_a_group_without_partitions),
 		cmocka_unit_test(test_lag_by_group_type),
 		cmocka_unit_test(test_acknowledged_records_do_not_count_as_removed),
+		cmocka_unit_test(test_an_age_is_marked_only_if_the_oldest_part_is_inexact),
 		cmocka_unit_test(test_a_sum_with_an_unknown_part_is_unknown),
 		cmocka_unit_test(test_an_idle_partition_does_not_make_a_group_idle),
 		cmocka_unit_test(test_partitions_under_min_isr),
