@@ -154,7 +154,7 @@ static bool asks_for_help(const char *line)
 	if (word[len + strspn(word + len, " ;")])
 		return false;
 	for (size_t i = 0; i < ARRAY_LEN(words); i++)
-		if (strlen(words[i]) == len && strncasecmp(word, words[i], len) == 0)
+		if (str_is_nocase((struct str){word, len}, words[i]))
 			return true;
 	return false;
 }

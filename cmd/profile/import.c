@@ -37,7 +37,7 @@ static const struct tree *node_at(const struct tree *node, const char *path)
 	for (size_t i = 0; node && node->kind == TREE_MAP && i < node->count; i++) {
 		const struct tree_entry *e = &node->entries[i];
 
-		if (e->key.len != len || strncasecmp(e->key.data, path, len) != 0)
+		if (!str_eq_nocase(e->key, (struct str){path, len}))
 			continue;
 		if (path[len])
 			return node_at(e->value, path + len + 1);

@@ -96,8 +96,7 @@ static int share_pattern(struct sharing *s, struct err *err)
 		size_t len = strcspn(at, ","), type = ACKNOWLEDGE_ACCEPT;
 
 		while (type < ARRAY_LEN(type_names) &&
-		       (strlen(type_names[type]) != len ||
-			strncasecmp(at, type_names[type], len) != 0))
+		       !str_is_nocase((struct str){at, len}, type_names[type]))
 			type++;
 		if (type == ARRAY_LEN(type_names) || s->pattern_count == PATTERN_MAX)
 			return err_set(err, E_USAGE,

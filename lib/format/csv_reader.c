@@ -1,5 +1,6 @@
 #include "format/csv_reader.h"
 
+#include "base/affix.h"
 #include "base/mem.h"
 
 #include <errno.h>
@@ -128,11 +129,6 @@ static bool csv_is_line_end(char c)
 	return c == '\n' || c == '\r';
 }
 
-static bool str_begins(struct str s, const char *prefix)
-{
-	return s.len >= strlen(prefix) && strncasecmp(s.data, prefix, strlen(prefix)) == 0;
-}
-
 /* Consumes one byte. CR LF counts as one line end. */
 static void csv_advance(struct csv_reader *r)
 {
@@ -218,11 +214,11 @@ static int csv_sniff(struct csv_reader *r, struct err *err)
 
 	if (!r->is_past_mark && rest.len < SIGNATURE_BYTES && !csv_has_all(r))
 		return E_AGAIN;
-	if (!r->is_past_mark &&
-	    (str_begins(rest, "PK\3\4") || str_begins(rest, "\xd0\xcf\x11\xe0")))
+	if (!r->is_past_mark && (str_starts_with(rest, STR_LIT("PK\3\4")) ||
+				 str_starts_with(rest, STR_LIT("\xd0\xcf\x11\xe0"))))
 		return err_set(err, E_MALFORMED,
 			       "the input is a workbook or an archive: save it as CSV");
-	if (!r->is_past_mark && str_begins(rest, BYTE_ORDER_MARK))
+	if (!r->is_past_mark && str_starts_with(rest, STR_LIT(BYTE_ORDER_MARK)))
 		r->pos += strlen(BYTE_ORDER_MARK);
 	r->is_past_mark = true;
 	for (;;) {
@@ -242,7 +238,8 @@ static int csv_sniff(struct csv_reader *r, struct err *err)
 			return E_AGAIN;
 		row = (struct str){rest.data, r->sniff_len};
 		r->sniff_len = 0;
-		if (row.len == strlen("sep=;") && str_begins(row, "sep=") && row.data[4] != '"') {
+		if (row.len == strlen("sep=;") &&
+		    str_is_nocase((struct str){row.data, 4}, "sep=") && row.data[4] != '"') {
 			if (!r->options.delimiter)
 				r->options.delimiter = row.data[4];
 			r->pos += row.len;

@@ -91,8 +91,5 @@ bool http_accepts_gzip(const char *codings)
 
 bool http_type_is_json(const char *type)
 {
-	static const char json[] = "application/json";
-
-	return type && strcspn(type, "; \t") == strlen(json) &&
-	       strncasecmp(type, json, strlen(json)) == 0;
+	return type && str_is_nocase((struct str){type, strcspn(type, "; \t")}, "application/json");
 }

@@ -6,7 +6,6 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 void snapshot_init(struct snapshot *s)
 {
@@ -98,7 +97,7 @@ struct top_group_partition *group_partition(const struct top_group *g, struct st
 
 bool top_group_has_type(const struct top_group *g, const char *type)
 {
-	return g->type.len == strlen(type) && strncasecmp(g->type.data, type, g->type.len) == 0;
+	return str_is_nocase(g->type, type);
 }
 
 bool id_is_among(const int32_t *ids, int32_t count, int32_t id)

@@ -262,7 +262,7 @@ bool avro_decimal_is_placeholder(const struct avro_type *t, struct str bytes, bo
 	if (!t->is_decimal)
 		return false;
 	for (size_t i = 0; i < ARRAY_LEN(words); i++)
-		if (len == strlen(words[i]) && strncasecmp(bytes.data, words[i], len) == 0)
+		if (str_is_nocase((struct str){bytes.data, len}, words[i]))
 			return true;
 	return is_unwrapped &&
 	       (text_is_printable(bytes) || text_skip(&bytes, "-?. ", SIZE_MAX) == len);

@@ -8,7 +8,6 @@
 #include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <strings.h>
 
 #define TOPIC_NAME_LEN_MAX 249
 
@@ -213,8 +212,7 @@ int spec_sections_parse(const char *text, unsigned *sections, struct err *err)
 		unsigned found = 0;
 
 		for (size_t i = 0; i < ARRAY_LEN(spec_section_names); i++)
-			if (len == strlen(spec_section_names[i].name) &&
-			    strncasecmp(text, spec_section_names[i].name, len) == 0)
+			if (str_is_nocase((struct str){text, len}, spec_section_names[i].name))
 				found = spec_section_names[i].section;
 		if (!found)
 			return err_set(

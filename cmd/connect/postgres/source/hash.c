@@ -3,8 +3,6 @@
 #include "base/utf8.h"
 #include "schema/plain.h"
 
-#include <strings.h>
-
 #define SALT_SEPARATOR ".with.salt."
 /* Type codes of Java's object serialization. */
 #define TC_STRING 0x74
@@ -46,8 +44,7 @@ bool cdc_hash_parse(struct cdc_hash *hash, const char *text)
 		return false;
 	hash->salt = text + len + strlen(SALT_SEPARATOR);
 	for (size_t i = 0; i < ARRAY_LEN(algorithms); i++)
-		if (strlen(algorithms[i].name) == len &&
-		    strncasecmp(text, algorithms[i].name, len) == 0)
+		if (str_is_nocase((struct str){text, len}, algorithms[i].name))
 			hash->digest = EVP_get_digestbyname(algorithms[i].openssl_name);
 	return hash->digest && *hash->salt;
 }
