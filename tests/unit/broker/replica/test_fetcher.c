@@ -13,6 +13,7 @@
 #include "replica/salvage.h"
 #include "replica/withdrawal.h"
 #include "unit/broker/replica/world.h"
+#include "unit/capture.h"
 #include "wire/codec.h"
 
 #include <fcntl.h>
@@ -413,21 +414,16 @@ static void test_the_high_watermark_comes_with_the_leaders_damage(void **state)
 static void test_a_lasting_error_is_logged(void **state)
 {
 	struct world *w = *state;
-	FILE *file = tmpfile();
-	int stderr_fd = dup(STDERR_FILENO);
-	char text[4096] = "";
+	struct capture log;
 
 	orders(w, 1);
-	dup2(fileno(file), STDERR_FILENO);
+	capture_start(&log);
 	for (int i = 0; i < 12; i++) {
 		reply_error(channel_to(LEADER_2), KERR_CORRUPT_MESSAGE);
 		let_time_pass(w, 1000);
 	}
-	dup2(stderr_fd, STDERR_FILENO);
-	close(stderr_fd);
-	assert_true(pread(fileno(file), text, sizeof(text) - 1, 0) >= 0);
-	fclose(file);
-	assert_non_null(strstr(text, "cannot fetch offset 0 from broker 2: CORRUPT_MESSAGE"));
+	assert_non_null(
+		strstr(capture_stop(&log), "cannot fetch offset 0 from broker 2: CORRUPT_MESSAGE"));
 }
 
 /* ---- Where two histories part ---------------------------------------------------------------- */

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "unit/capture.h"
 #include "unit/lib/client/mock.h"
 
 #include "client/consumer/consumer_int.h"
@@ -617,33 +618,10 @@ static void refuse_once(struct fixture *f, int api_key)
 	assert_int_equal(err.kafka_error, KERR_TOPIC_AUTHORIZATION_FAILED);
 }
 
-struct warnings {
-	int saved_fd, ends[2];
-	char text[1024];
-};
-
-static void warnings_start(struct warnings *w)
-{
-	*w = (struct warnings){.saved_fd = dup(STDERR_FILENO)};
-	assert_int_equal(pipe(w->ends), 0);
-	dup2(w->ends[1], STDERR_FILENO);
-}
-
-/* What was written to stderr since warnings_start(). */
-static const char *warnings_stop(struct warnings *w)
-{
-	dup2(w->saved_fd, STDERR_FILENO);
-	close(w->saved_fd);
-	close(w->ends[1]);
-	assert_true(read(w->ends[0], w->text, sizeof(w->text) - 1) > 0);
-	close(w->ends[0]);
-	return w->text;
-}
-
 static void a_refused_offset_lookup_is_reported_and_repeated(void **state)
 {
 	struct fixture f;
-	struct warnings w;
+	struct capture w;
 
 	(void)state;
 	setup(&f, 1, "");
@@ -655,9 +633,9 @@ static void a_refused_offset_lookup_is_reported_and_repeated(void **state)
 	change_leader(&f, 30);
 	put_as_leader(&f, 10);
 	refuse_once(&f, API_OFFSET_FOR_LEADER_EPOCH);
-	warnings_start(&w);
+	capture_start(&w);
 	assert_int_equal(read_some(&f, 30, 40, false), 40);
-	assert_non_null(strstr(warnings_stop(&w), "the position was 50"));
+	assert_non_null(strstr(capture_stop(&w), "the position was 50"));
 	teardown(&f);
 }
 
@@ -1545,7 +1523,7 @@ static void empty_responses_below_the_end_are_warned_of_once(void **state)
 	struct fixture f;
 	struct kpart *part;
 	int64_t wake_ms = INT64_MAX;
-	struct warnings w;
+	struct capture w;
 
 	(void)state;
 	setup(&f, 1, "");
@@ -1553,10 +1531,10 @@ static void empty_responses_below_the_end_are_warned_of_once(void **state)
 	assign(&f, 0, 0);
 	part = consumer_part(f.k, STR_LIT("t"), 0);
 	assert_int_equal(client_wait(f.c, is_blocked, part, WAIT_MS), 0);
-	warnings_start(&w);
+	capture_start(&w);
 	blocked_check(f.k, part->warn_at_ms, &wake_ms);
 	blocked_check(f.k, client_now(f.c) + WAIT_MS, &wake_ms);
-	assert_non_null(strstr(warnings_stop(&w), "has yet to read offset 0"));
+	assert_non_null(strstr(capture_stop(&w), "has yet to read offset 0"));
 	assert_string_equal(strchr(w.text, '\n'), "\n");
 	teardown(&f);
 }
