@@ -8,6 +8,9 @@ import harness
 from harness import APACHE_TOOLS, KAVKA, QUICK_JVM, SUPPORT, Failed
 
 WAIT_S = 60
+# A JVM computes for about ten seconds before it registers, and shares the processors with every
+# other server of the suites that run beside this one.
+JVM_START_S = 600
 
 # For both sides; the file is the same. Sessions are short, so that the loss of a node shows soon.
 SETTINGS = {
@@ -115,6 +118,12 @@ class Node(harness.Node):
     def start(self, kind=None):
         self.kind = kind or self.kind
         super().start(start_new_session=True)
+
+    @property
+    def is_loading(self):
+        """Whether this is a JVM that has yet to send its broker's registration."""
+        return (self.kind == "apache" and self.is_up and
+                "is now STARTING" not in self.output().rpartition("---- apache starts")[2])
 
     def stop(self, seconds=WAIT_S):
         status = super().stop(seconds)
@@ -260,18 +269,30 @@ class Cluster(harness.Cluster):
     def wait_brokers(self, seconds=WAIT_S):
         """Until each broker that is up knows that each of them is up, and no other is."""
         want = {n.id for n in self.up()}
+        suspects = []
+
+        def loaded():
+            suspects[:] = [n for n in self.up() if n.is_loading]
+            return not suspects
 
         def agreed():
             for n in self.up():
+                suspects[:] = [n]
                 got = self.brokers(n)
-                if {b for b, fenced in got.items() if not fenced} != want:
-                    raise Failed(f"node {n.id} sees {got}, want {want}; "
-                                 f"it said {n.output()[-300:]!r}")
+                wrong = want ^ {b for b, fenced in got.items() if not fenced}
+                if wrong:
+                    suspects[:0] = [self[b] for b in wrong & want]
+                    raise Failed(f"node {n.id} sees {got}, want {want}")
             return True
 
+        try:
+            wait("the JVMs to load", loaded, JVM_START_S)
+            wait("all brokers unfenced", lambda: self.dead() or agreed(), seconds)
+        except Failed as e:
+            logs = "".join(f"; {n} logged {n.output()[-600:]!r}" for n in suspects)
+            raise Failed(f"{e}{logs}") from None
         for n in self.dead():
             raise Failed(f"{n} ended: {n.output()[-600:]}")
-        wait("all brokers unfenced", agreed, seconds)
 
     def partitions(self, topic):
         """[{partition}], as the first broker that answers sees it."""
