@@ -71,6 +71,7 @@ enum opt_flag {
 	OPT_OWN_BRIEF = 8, /* only its one-letter name is kavka's own */
 	/* Without a verb that takes it, the parser refuses it, ahead of verb_check(). */
 	OPT_NEEDS_VERB = 16,
+	OPT_NO_VERB = 32, /* used instead of a verb, so no verb's help or completion offers it */
 };
 
 struct opt {

@@ -78,7 +78,7 @@ const struct command *verb_as_command(struct arena *a, const struct command *c,
 	if (!sub->most_used)
 		sub->most_used = verb->options ? arena_printf(a, "%s json", verb->options) : "json";
 	for (const struct opt *o = c->opts; o->name; o++)
-		if (o->type != OPT_VERB && verb_takes(c, verb, o))
+		if (o->type != OPT_VERB && !(o->flags & OPT_NO_VERB) && verb_takes(c, verb, o))
 			*opts++ = *o;
 	return sub;
 }

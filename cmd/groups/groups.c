@@ -34,7 +34,7 @@ static const struct opt groups_opts[] = {
 	{"type", OPT_OPTIONAL, AT(type), .arg = "type", .needs = "list group all-groups",
 	 .help = "Only groups of these types: classic, consumer, and under kavka's own name also "
 		 "share and streams. With --list, show each group's type."},
-	{"validate-regex", OPT_STRING, AT(validate_regex), .arg = "regex",
+	{"validate-regex", OPT_STRING, AT(validate_regex), .arg = "regex", .flags = OPT_NO_VERB,
 	 .help = "Check that this is a valid regular expression for a topic subscription."},
 	{"topic", OPT_LIST, AT(topics), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
 	 .summary = "A topic, or partitions as topic:0,1",

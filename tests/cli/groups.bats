@@ -329,6 +329,13 @@ is_empty()
 		kafka-consumer-groups --help
 }
 
+@test "groups --validate-regex: is in the command's help, but in no verb's" {
+	run -0 "$KAVKA_BIN" groups --help
+	[[ $output == *--validate-regex* ]]
+	run -0 "$KAVKA_BIN" groups delete --help
+	[[ $output == *--all-groups* && $output != *--validate-regex* ]]
+}
+
 @test "groups --validate-regex: needs no broker" {
 	run --separate-stderr kafka-consumer-groups --validate-regex 'foo.*'
 	expect 0
