@@ -45,8 +45,9 @@ static void tell_state(struct doctor *d, const char *id, const struct group_view
 			g->member_count == 1 ? "" : "s");
 }
 
-/* The targets of `peek` are the partitions with a lag; their owners are the lag_offsets. */
-static void check_age(struct doctor *d, const char *id, struct peek *peek, bool is_lag_partial)
+/* The targets of `peek` are the partitions with a lag. */
+static void check_age(struct doctor *d, const char *id, struct peek *peek, bool is_lag_partial,
+		      bool is_share)
 {
 	const struct peek_target *oldest = NULL, *unknown = NULL;
 	struct age max = {.has_unknown = is_lag_partial};
@@ -74,9 +75,7 @@ static void check_age(struct doctor *d, const char *id, struct peek *peek, bool 
 			max.has_unknown ? "at least " : "", text, oldest->first_offset,
 			STR(oldest->topic), oldest->partition,
 			oldest->is_blocked ? ", at or behind an open transaction" : "",
-			lag_omits_acknowledged(*(const struct lag_offsets *)oldest->owner)
-				? ", but it may have been acknowledged"
-				: "");
+			is_share ? ", but it may have been acknowledged" : "");
 	if (unknown)
 		finding(d, LEVEL_INFO, "group", id, NULL,
 			"the age of its unread records in %.*s-%d is not known: %s",
@@ -153,8 +152,7 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 			peek.targets[peek.count++] = (struct peek_target){
 				.topic = p->topic,
 				.partition = p->partition,
-				.offset = MAX(at.committed, at.start),
-				.owner = arena_memdup(&d->run->arena, &at, sizeof(at))};
+				.offset = MAX(at.committed, at.start)};
 		if (lag.known > worst) {
 			worst = lag.known;
 			where = arena_printf(&d->run->arena, ", most of it in %.*s-%d",
@@ -184,7 +182,7 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 		"%s%" PRId64 " records behind in %zu %spartition%s%s", unknown ? "at least " : "",
 		sum.known, counted, scope, counted == 1 ? "" : "s", where);
 	if (peek.count > 0)
-		check_age(d, id, &peek, unknown > 0);
+		check_age(d, id, &peek, unknown > 0, g->type == GROUP_SHARE);
 }
 
 void doctor_group(struct doctor *d, const char *id)

@@ -226,7 +226,6 @@ int groups_run_describe(void *ctx, struct err *err)
 	for (size_t i = 0; i < kept; i++) {
 		describe_failures(g, &views[i], &g->exit_code);
 		groups_report_ages(g, &views[i], &g->exit_code);
-		groups_report_acknowledged(g, &views[i]);
 		describe_marks(g, &views[i]);
 	}
 	if (g->exit_code != EXIT_OK && kept > 0 && kept < count)

@@ -243,9 +243,6 @@ MUST_USE int groups_read_ages(struct groups *g, struct group_view *views, size_t
 			      struct err *err);
 /* Reports the ages that are unknown, and sets *code if an error is the cause. */
 void groups_report_ages(const struct groups *g, const struct group_view *view, int *code);
-/* Whether a share group may have acknowledged the records that were fetched as unread. */
-bool group_unread_is_inexact(const struct group_view *view);
-void groups_report_acknowledged(const struct groups *g, const struct group_view *view);
 
 /* ---- groups_share.c ------------------------------------------------------------------------- */
 

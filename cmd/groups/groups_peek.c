@@ -211,6 +211,19 @@ static void peeking_report(struct peeking *k, const struct group_partition *p)
 		    label);
 }
 
+/* A share group's lag omits acknowledged records, but no API tells which they are. Records that
+ * were appended since the lag was fetched look the same. */
+static bool may_include_acknowledged(const struct group_view *view)
+{
+	for (unsigned i = 0; view->type == GROUP_SHARE && i < view->partition_count; i++) {
+		const struct group_partition *p = &view->partitions[i];
+
+		if (p->unread && p->lag < p->end - MAX(p->committed, p->start))
+			return true;
+	}
+	return false;
+}
+
 static int peeking_print(struct peeking *k, int *code, struct err *err)
 {
 	const struct group_view *view = &k->view;
@@ -222,7 +235,9 @@ static int peeking_print(struct peeking *k, int *code, struct err *err)
 		peeking_print_records(k, &k->peek.targets[i]);
 	for (unsigned i = 0; i < view->partition_count; i++)
 		peeking_report(k, &view->partitions[i]);
-	groups_report_acknowledged(g, view);
+	if (may_include_acknowledged(view))
+		output_note(g->run, "group %.*s: the result may include acknowledged records",
+			    STR(view->id));
 
 	const char *warning = csv_format_warning(k->decoding.formatter.csv);
 

@@ -102,11 +102,9 @@ struct age group_partition_age(const struct group_view *g, const struct group_pa
 	if (!p->unread)
 		return (struct age){.has_unknown = p->lag != 0};
 
-	const struct lag_offsets at = {
-		.committed = p->committed, .start = p->start, .end = p->end, .share_lag = p->lag};
 	struct age age = age_of_peek(p->unread, g->unread_at_ms);
 
-	age.is_inexact = g->type == GROUP_SHARE && lag_omits_acknowledged(at);
+	age.is_inexact = g->type == GROUP_SHARE;
 	return age;
 }
 

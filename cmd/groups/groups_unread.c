@@ -56,22 +56,6 @@ static int unread_run(struct groups *g, struct peek *peek, struct err *err)
 	return rc == E_INTERRUPTED ? 0 : rc;
 }
 
-bool group_unread_is_inexact(const struct group_view *view)
-{
-	for (unsigned i = 0; i < view->partition_count; i++) {
-		if (group_partition_age(view, &view->partitions[i]).is_inexact)
-			return true;
-	}
-	return false;
-}
-
-void groups_report_acknowledged(const struct groups *g, const struct group_view *view)
-{
-	if (group_unread_is_inexact(view))
-		output_note(g->run, "group %.*s: the result may include acknowledged records",
-			    STR(view->id));
-}
-
 int groups_read_unread(struct groups *g, struct group_view *views, size_t count, struct peek *peek,
 		       struct err *err)
 {

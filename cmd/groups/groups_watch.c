@@ -33,7 +33,6 @@ struct watch {
 	struct groups *g;
 	int64_t period_ms;
 	bool on_screen;
-	bool has_noted_inexact_age; /* without a screen, that is said once */
 	struct lag_sample sample;
 	struct signals signals;
 	uv_signal_t resized;
@@ -138,15 +137,6 @@ static void show_row(struct watch *w, struct grid *t, const struct group_view *g
 		grid_tone(t, 6, TONE_GREEN);
 }
 
-static bool watch_age_is_inexact(const struct watch *w)
-{
-	for (unsigned i = 0; i < w->count; i++) {
-		if (group_unread_is_inexact(&w->views[i]))
-			return true;
-	}
-	return false;
-}
-
 static void show_table(struct watch *w)
 {
 	static const char *const titles[] = {"GROUP",     "TOPIC", ">PARTITION", ">CURRENT",
@@ -170,8 +160,6 @@ static void show_table(struct watch *w)
 	if (sum.removed > 0)
 		print_text("* includes %" PRId64 " records that were removed from the log\n",
 			   sum.removed);
-	if (w->on_screen && watch_age_is_inexact(w))
-		print_text("A share group's age may be that of an acknowledged record.\n");
 	if (w->failed.code != 0)
 		print_text("%s%s%s\n", tone_on(TONE_RED), err_message(&w->failed), tone_off());
 	print_byte('\n');
@@ -352,10 +340,6 @@ static bool watch_look(struct watch *w, bool is_first, int *rc, struct err *err)
 	else
 		watch_forget_lags(w);
 	watch_show(w);
-	if (!w->on_screen && !w->has_noted_inexact_age && watch_age_is_inexact(w)) {
-		output_note(w->g->run, "a share group's age may be that of an acknowledged record");
-		w->has_noted_inexact_age = true;
-	}
 	return print_flush() < 0;
 }
 

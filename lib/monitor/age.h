@@ -15,7 +15,9 @@ struct peek_target;
 struct age {
 	int64_t known_ms;
 	bool has_unknown;
-	bool is_inexact; /* known_ms may be that of a record which a share group has acknowledged */
+	/* The age of the record at a share group's start offset. Apache's broker reports the offset
+	 * from before the last acknowledgement, so that record may have been read. */
+	bool is_inexact;
 };
 
 #define AGE_UNKNOWN ((struct age){.has_unknown = true})
@@ -29,7 +31,7 @@ const char *age_unknown_reason(const struct peek_target *t);
 void age_add(struct age *max, struct age part);
 
 /* "2h05m"; ">=2h05m" if a part is unknown, and "-" if no age is known besides; "~2h05m" if it is
- * inexact, and so no lower bound. */
+ * inexact. */
 void age_text(char text[FIGURE_MAX], struct age age);
 /* Writes ageMs, then minimumAgeMs if that is null and a part is known, then ageInexact if true. */
 void age_json(struct json_out *j, struct age age);

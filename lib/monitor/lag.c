@@ -97,11 +97,6 @@ struct lag_sum lag_of_partition(struct lag_offsets at)
 	return lag;
 }
 
-bool lag_omits_acknowledged(struct lag_offsets at)
-{
-	return at.share_lag >= 0 && at.share_lag < at.end - MAX(at.committed, at.start);
-}
-
 void lag_sum_add(struct lag_sum *sum, struct lag_sum part)
 {
 	sum->known += part.known;

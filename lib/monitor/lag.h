@@ -45,10 +45,6 @@ struct lag_offsets lag_offsets_of(const struct group_view *view, const struct po
 				  const struct position *end);
 /* Unknown if an offset could not be fetched, or if the commit lies beyond the end. */
 struct lag_sum lag_of_partition(struct lag_offsets at);
-/* Whether a share group may have acknowledged records after its offset. Its lag omits them, but no
- * API tells which they are. Apache's broker reports the start offset from before the last
- * acknowledgement, so even the first record may be one. */
-bool lag_omits_acknowledged(struct lag_offsets at);
 
 void lag_sum_add(struct lag_sum *sum, struct lag_sum part);
 /* -1: unknown. */

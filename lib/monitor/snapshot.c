@@ -407,24 +407,23 @@ static void group_partition_settle(struct snapshot *now, const struct top_group 
 {
 	const struct top_topic *t = snapshot_topic(now, p->topic);
 	const struct top_partition *at = t ? topic_partition(t, p->partition) : NULL;
-	const struct lag_offsets offsets = {
+	bool is_share = top_group_has_type(g, "share");
+
+	p->end = at ? at->end : NOT_KNOWN;
+	p->lag = lag_of_partition((struct lag_offsets){
 		.committed = p->committed,
 		.start = at ? at->start : NOT_KNOWN,
-		.end = at ? at->end : NOT_KNOWN,
-		.share_lag = top_group_has_type(g, "share") ? p->share_lag : NOT_KNOWN,
+		.end = p->end,
+		.share_lag = is_share ? p->share_lag : NOT_KNOWN,
 		.has_error = g->is_carried || !g->at_us || p->has_error,
 		.is_streams = top_group_has_type(g, "streams"),
-	};
-
-	p->end = offsets.end;
-	p->lag = lag_of_partition(offsets);
+	});
 
 	int64_t lag = lag_sum_total(p->lag);
 
 	p->age = (struct age){.has_unknown = lag != 0};
 	if (lag > 0 && p->has_age)
-		p->age = (struct age){.known_ms = p->age_ms,
-				      .is_inexact = lag_omits_acknowledged(offsets)};
+		p->age = (struct age){.known_ms = p->age_ms, .is_inexact = is_share};
 	p->rate = commit_rate_next(was ? &was->rate : NULL,
 				   (struct commit_sample){g->at_us / 1000, p->committed, lag},
 				   g->member_count > 0);

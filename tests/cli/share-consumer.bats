@@ -26,17 +26,11 @@ group_from_beginning()
 		--add-config share.auto.offset.reset=earliest >/dev/null
 }
 
-# has_more_lines COUNT FILE
-has_more_lines()
-{
-	[ "$(wc -l <"$2")" -gt "$1" ]
-}
-
-# top_marks_age true|null: top knows the age of the test's group, with this ageInexact.
+# top_marks_age GROUP true|null: top knows the group's age, and prints this ageInexact.
 top_marks_age()
 {
 	"$KAVKA_BIN" top --once --json -b "$BROKER" |
-		jq -e ".groups[] | select(.group == \"$T\") | .ageMs > 0 and .ageInexact == $1"
+		jq -e ".groups[] | select(.group == \"$1\") | .ageMs > 0 and .ageInexact == $2"
 }
 
 # have_lines COUNT FILE...: the files have at least so many distinct lines.
@@ -86,37 +80,36 @@ count_is()
 	[[ $output == *"0 records behind"* && $output != *"out of range"* ]]
 }
 
-@test "share-consumer: peek, --age, top and doctor say when they may show acknowledged records" {
+@test "share-consumer: peek says when it may show acknowledged records" {
 	seq 1 6 | put "$T"
 	group_from_beginning "$T"
 	share_consumer --topic "$T" --group "$T" --max-messages 6 --release
-	run -0 "$KAVKA_BIN" groups describe "$T" --age -b "$BROKER"
+	run -0 "$KAVKA_BIN" groups peek "$T" -b "$BROKER"
 	[[ $output != *acknowledged* ]]
-	run "$KAVKA_BIN" doctor --group "$T" -b "$BROKER"
-	[[ $output == *"oldest unread record"* && $output != *acknowledged* ]]
-	top_marks_age null
-	timeout 300 "$KAVKA_BIN" groups describe "$T" --age --watch=0.1 -b "$BROKER" \
-		>watched 2>notes 3>&- &
-	pid=$!
-	wait_for 30 test -s watched
-	[ ! -s notes ]
 	kafka-verifiable-share-consumer --bootstrap-server "$BROKER" --topic "$T" --group-id "$T" \
 		--max-messages 6 --acknowledgement-mode sync --ack-pattern release,accept,accept
 	run -0 "$KAVKA_BIN" groups describe "$T" -b "$BROKER"
 	[[ $output != *acknowledged* ]]
-	run -0 --separate-stderr "$KAVKA_BIN" groups describe "$T" --age -b "$BROKER"
-	[[ $output == *" ~"[0-9]*s* ]]
-	err_has "may include acknowledged records"
 	run -0 --separate-stderr "$KAVKA_BIN" groups peek "$T" -b "$BROKER"
 	err_has "may include acknowledged records"
+}
+
+@test "share-consumer: groups, top and doctor mark a share group's age as inexact, and no other" {
+	seq 1 6 | put "$T"
+	group_from_beginning "$T"
+	share_consumer --topic "$T" --group "$T" --max-messages 6 --release
+	run -0 "$KAVKA_BIN" groups describe "$T" --age -b "$BROKER"
+	[[ $output =~ \ ~[0-9m]+s ]]
 	run "$KAVKA_BIN" doctor --group "$T" -b "$BROKER"
 	[[ $output == *"oldest unread record"*"but it may have been acknowledged"* ]]
-	top_marks_age true
-	# The watch began before the acknowledgements, and notes them once.
-	wait_for 30 test -s notes
-	wait_for 30 has_more_lines "$(wc -l <watched)" watched
-	kill "$pid"
-	[ "$(grep -c "may be that of an acknowledged record" notes)" -eq 1 ]
+	wait_for 60 top_marks_age "$T" true
+
+	"$KAVKA_BIN" groups reset "$T.plain" -t "$T" --to earliest --execute -b "$BROKER"
+	run -0 "$KAVKA_BIN" groups describe "$T.plain" --age -b "$BROKER"
+	[[ $output == *AGE* && $output != *"~"* ]]
+	run "$KAVKA_BIN" doctor --group "$T.plain" -b "$BROKER"
+	[[ $output == *"oldest unread record"* && $output != *acknowledged* ]]
+	wait_for 60 top_marks_age "$T.plain" null
 }
 
 @test "share-consumer: a new group begins with what is new" {
