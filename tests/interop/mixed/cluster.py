@@ -121,9 +121,10 @@ class Node(harness.Node):
 
     @property
     def is_loading(self):
-        """Whether this is a JVM that has yet to send its broker's registration."""
+        """Whether this is a JVM that has yet to register, or as a controller to listen."""
+        line = "is now STARTING" if self.has("broker") else "Awaiting socket connections"
         return (self.kind == "apache" and self.is_up and
-                "is now STARTING" not in self.output().rpartition("---- apache starts")[2])
+                line not in self.output().rpartition("---- apache starts")[2])
 
     def stop(self, seconds=WAIT_S):
         status = super().stop(seconds)
@@ -272,7 +273,7 @@ class Cluster(harness.Cluster):
         suspects = []
 
         def loaded():
-            suspects[:] = [n for n in self.up() if n.is_loading]
+            suspects[:] = [n for n in self.nodes.values() if n.is_loading]
             return not suspects
 
         def agreed():
@@ -286,7 +287,7 @@ class Cluster(harness.Cluster):
             return True
 
         try:
-            wait("the JVMs to load", loaded, JVM_START_S)
+            wait("the JVMs to load", lambda: self.dead() or loaded(), JVM_START_S)
             wait("all brokers unfenced", lambda: self.dead() or agreed(), seconds)
         except Failed as e:
             logs = "".join(f"; {n} logged {n.output()[-600:]!r}" for n in suspects)
