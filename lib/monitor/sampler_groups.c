@@ -110,6 +110,19 @@ static void groups_read_done(struct group_reader *r)
 	sampler_check_done(s);
 }
 
+/* Even when idle, Apache's broker can take two seconds for a share group's offsets, so they always
+ * get the full timeout. */
+static int64_t groups_timeout_ms(const struct ask *ask, const struct group_view *views,
+				 size_t count)
+{
+	int64_t link_ms = CLIENT_CONNECT_TRIPS * client_round_trip_ms(ask->sampler->client);
+
+	for (size_t i = 0; i < count; i++)
+		if (views[i].type == GROUP_SHARE)
+			return SAMPLER_NODE_MS + link_ms;
+	return ask->call.timeout_ms;
+}
+
 static void groups_answer(struct sampler *s, struct ask *ask)
 {
 	struct call *call = &ask->call;
@@ -127,7 +140,7 @@ static void groups_answer(struct sampler *s, struct ask *ask)
 		.client = s->client,
 		.query = {.types = GROUPS_ALL,
 			  .with_offsets = true,
-			  .timeout_ms = ask->call.timeout_ms,
+			  .timeout_ms = groups_timeout_ms(ask, listing.groups, count),
 			  .no_retry = true},
 		.views = listing.groups,
 		.count = count,
