@@ -10,26 +10,6 @@
 #define RATE_BURST_NS 20000000
 #define NS_PER_MS 1000000
 
-static bool copy_keeps_partition(const struct copy_part *part)
-{
-	return part->topic->layout != LAYOUT_BY_KEY &&
-	       part->index < part->topic->target->partition_count;
-}
-
-int32_t copying_place(const struct copying *c, const struct copy_part *from, struct copy_target *to,
-		      struct slice key)
-{
-	const struct str text = {(const char *)key.data, key.len};
-
-	if (from && copy_keeps_partition(from))
-		return from->index;
-	if (key.data && c->options.partitioner != KEY_PARTITIONER_NONE)
-		return key_partition(c->options.partitioner, text, to->partition_count);
-	if (key.data && from && to->partition_count > 1)
-		harms_add_rehashed(from, text);
-	return -1;
-}
-
 static struct relay_target copy_target_of(const struct copying *c, const struct copy_part *part,
 					  struct slice key)
 {
@@ -37,7 +17,7 @@ static struct relay_target copy_target_of(const struct copying *c, const struct 
 
 	return (struct relay_target){.producer = c->producer,
 				     .topic = target->name,
-				     .partition = copying_place(c, part, target, key)};
+				     .partition = placement_choose(c, part, target, key)};
 }
 
 /* The first failure causes the others. A denial may be reported for any topic of a transaction. */
@@ -222,7 +202,7 @@ static bool copy_takes_whole(const struct copying *c, const struct copy_part *pa
 	const struct copy_options *o = &c->options;
 	const struct batch *batch = &b->batch;
 
-	return !copy_may_be_slow(c) && !o->pipe && copy_keeps_partition(part) &&
+	return !copy_may_be_slow(c) && !o->pipe && placement_keeps_partition(part) &&
 	       batch->base_offset >= b->first_offset && b->end_offset <= part->end_offset &&
 	       batch->max_timestamp != NO_TIMESTAMP && !o->times.is_exact &&
 	       b->first_offset >= part->refused_end_offset &&

@@ -2,7 +2,8 @@
  * rule are lib/transfer's.
  *
  *	copying.c	sessions: joining the group, committing, recovering from failures
- *	copy_batch.c	selecting, placing and sending the records of a batch
+ *	copy_batch.c	selecting and sending the records of a batch
+ *	placement.c	choosing their target partitions
  *	plan.c		which topics are copied to which, from where to where
  *	targets.c	the configs of new target topics, and checks of existing ones
  *	checkpoint.c	the committed offsets: reading, validating and writing them
@@ -47,7 +48,14 @@ enum harm {
 	HARM_PLAIN_KEY, /* decoded, and not serialized again */
 	HARM_PLAIN_VALUE,
 	HARM_REHASHED_KEY,
+	HARM_MIXED_PLACEMENT, /* kept where the hash of other keys would not put it */
+	HARM_SPLIT_KEY,       /* the target had it in another partition */
 	HARM_COUNT,
+};
+
+/* Of the first keys of some kind: how many are where each partitioner puts them. */
+struct partitioner_tally {
+	int64_t key_count, match_counts[KEY_PARTITIONER_SARAMA + 1];
 };
 
 /* Records of one target, by enum harm. */
@@ -55,8 +63,11 @@ struct harms {
 	int64_t pending[HARM_COUNT]; /* since the last commit */
 	int64_t committed[HARM_COUNT];
 	bool is_reported[HARM_COUNT];
-	/* Of the first rehashed keys: how many the source has where each partitioner puts them. */
-	int64_t sample_count, placed_counts[KEY_PARTITIONER_SARAMA + 1];
+
+	/* see placement.c */
+	struct partitioner_tally rehashed_keys, kept_keys; /* by their source partitions */
+	struct partitioner_tally existing_keys;            /* of the target */
+	bool has_hashed_key, has_split_kept_key;
 };
 
 /* What the command of --pipe reads in one transaction. */
@@ -86,6 +97,7 @@ struct copy_target {
 	struct retention_check expiry;
 	bool is_wanted; /* origin.c has the client keep its metadata */
 	bool is_restart_noted;
+	bool is_sampled; /* by placement.c */
 	struct harms harms;
 };
 
@@ -201,6 +213,8 @@ struct copying {
 	struct relay history_relay; /* a commit may come while `relay` has a batch open */
 	size_t held_bytes;
 
+	struct map target_keys; /* see placement.c */
+
 	/* see origin.c */
 	struct copy_target *fallback;
 	struct originals scanned_originals; /* of the last look-ahead */
@@ -263,10 +277,19 @@ MUST_USE int copy_batch(struct copying *c, const struct reading *b, struct err *
 void copy_note_jump(struct copying *c, struct copy_part *part, const struct reading *b);
 /* The producer's delivery callback; `ctx` is the run. */
 void copy_delivered(void *ctx, const struct producer_report *report);
+
+/* placement.c */
+bool placement_keeps_partition(const struct copy_part *part);
 /* The target partition of a record; -1: the producer chooses. `from` is NULL if the key is not that
  * of a source record. */
-int32_t copying_place(const struct copying *c, const struct copy_part *from, struct copy_target *to,
-		      struct slice key);
+int32_t placement_choose(const struct copying *c, const struct copy_part *from,
+			 struct copy_target *to, struct slice key);
+/* Before a command's output is sent: once in a first run, reads some keys of the topic's target. */
+MUST_USE int placement_sample_target(struct copying *c, const struct copy_topic *t,
+				     struct err *err);
+/* The name of the partitioner that has evidently placed these keys, if it explains more of them
+ * than `rival`, which may be KEY_PARTITIONER_NONE; else NULL. */
+const char *placement_infer(const struct partitioner_tally *tally, enum key_partitioner rival);
 
 /* plan.c */
 MUST_USE int plan_init(struct copying *c, struct err *err);
@@ -338,8 +361,8 @@ enum commit_outcome { COMMIT_DONE, COMMIT_FAILED, COMMIT_UNKNOWN };
 void checkpoint_finish(struct copying *c, enum commit_outcome outcome);
 
 /* harms.c */
-/* A key of this source partition is placed by the default partitioner. */
-void harms_add_rehashed(const struct copy_part *from, struct str key);
+/* Whether an earlier run of this copy has written to the topic's target. */
+bool harms_is_resumed(const struct copying *c, const struct copy_topic *t);
 /* The command of --pipe has printed this key or value. */
 void harms_add_output(const struct copying *c, struct copy_target *to, enum serde_part part,
 		      struct slice bytes);

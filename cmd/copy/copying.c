@@ -72,6 +72,7 @@ int copying_new(struct copying **out, const struct copy_options *options,
 	arena_init(&c->session_arena);
 	map_init(&c->topics);
 	map_init(&c->targets);
+	map_init(&c->target_keys);
 	piping_init(&c->input);
 	json_reader_init(&c->json);
 	relay_init(&c->relay);
@@ -104,6 +105,7 @@ void copying_free(struct copying *c)
 	connect_close(&c->target);
 	connect_close(&c->source);
 	plan_fini(c);
+	map_fini(&c->target_keys);
 	json_reader_fini(&c->json);
 	relay_fini(&c->relay);
 	relay_fini(&c->history_relay);

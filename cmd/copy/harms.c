@@ -6,22 +6,9 @@
 
 #include <inttypes.h>
 
-/* The source's partitioner is inferred from this many keys, if it explains nearly all of them. */
-#define SAMPLE_COUNT_MIN 8
-#define SAMPLE_COUNT_MAX 1000
-#define EXPLAINED_PERCENT_MIN 90
-
-void harms_add_rehashed(const struct copy_part *from, struct str key)
+bool harms_is_resumed(const struct copying *c, const struct copy_topic *t)
 {
-	struct harms *h = &from->topic->target->harms;
-
-	h->pending[HARM_REHASHED_KEY]++;
-	if (h->sample_count == SAMPLE_COUNT_MAX)
-		return;
-	h->sample_count++;
-	for (enum key_partitioner p = KEY_PARTITIONER_JAVA; p < ARRAY_LEN(h->placed_counts); p++)
-		if (key_partition(p, key, from->topic->part_count) == from->index)
-			h->placed_counts[p]++;
+	return c->had_offsets && t->target->had_records && !t->is_adoption_noted;
 }
 
 void harms_add_output(const struct copying *c, struct copy_target *to, enum serde_part part,
@@ -46,19 +33,58 @@ void harms_finish(const struct copying *c, enum commit_outcome outcome)
 
 /* ---- Reporting ------------------------------------------------------------------------------- */
 
-static bool harms_suggest(const struct harms *h, enum key_partitioner p)
+static bool harm_is_evident(const struct harms *h, enum harm harm)
 {
-	return h->sample_count >= SAMPLE_COUNT_MIN &&
-	       h->placed_counts[p] > h->placed_counts[KEY_PARTITIONER_JAVA] &&
-	       h->placed_counts[p] * 100 >= h->sample_count * EXPLAINED_PERCENT_MIN;
+	if (h->committed[harm] == 0)
+		return false;
+	if (harm == HARM_REHASHED_KEY)
+		return placement_infer(&h->rehashed_keys, KEY_PARTITIONER_JAVA) != NULL;
+	return harm != HARM_MIXED_PLACEMENT || h->has_hashed_key;
 }
 
-/* The source's partitioner if it is evidently not Java's; else NULL. */
-static const char *harms_partitioner(const struct harms *h)
+/* The value of --partitioner to suggest instead of `rival`. */
+static const char *harms_partitioner(const struct partitioner_tally *tally,
+				     enum key_partitioner rival)
 {
-	if (harms_suggest(h, KEY_PARTITIONER_LIBRDKAFKA))
-		return "librdkafka";
-	return harms_suggest(h, KEY_PARTITIONER_SARAMA) ? "sarama" : NULL;
+	const char *name = placement_infer(tally, rival);
+
+	return name ? name : "java|librdkafka|sarama";
+}
+
+static enum key_partitioner harms_own_partitioner(const struct copying *c)
+{
+	if (c->options.partitioner == KEY_PARTITIONER_NONE)
+		return KEY_PARTITIONER_JAVA;
+	return c->options.partitioner;
+}
+
+static void harm_report_mixed(const struct copying *c, const struct copy_target *target,
+			      int64_t count)
+{
+	copying_warn(c,
+		     "%.*s may have a key in two partitions: changed keys were hashed, but %" PRId64
+		     " record%s with an unchanged key stayed where that hash would not put it; to "
+		     "hash as the source's producers do, use --partitioner %s",
+		     STR(target->name), count, count == 1 ? "" : "s",
+		     harms_partitioner(&target->harms.kept_keys, harms_own_partitioner(c)));
+}
+
+static void harm_report_split(const struct copying *c, const struct copy_target *target,
+			      int64_t count)
+{
+	enum key_partitioner rival = harms_own_partitioner(c);
+	const char *remedy = "use";
+
+	/* The copy's own --partitioner does not move a key that keeps its partition. */
+	if (target->harms.has_split_kept_key) {
+		rival = KEY_PARTITIONER_NONE;
+		remedy = "pipe kavka consumer --json into kavka producer --input json";
+	}
+	copying_warn(c,
+		     "%.*s got at least %" PRId64 " record%s whose key it already had in another "
+		     "partition; to hash as its producers do, %s --partitioner %s",
+		     STR(target->name), count, count == 1 ? "" : "s", remedy,
+		     harms_partitioner(&target->harms.existing_keys, rival));
 }
 
 /* Decoded text is what a topic without a subject is meant to get. */
@@ -78,12 +104,11 @@ static void harm_report_plain(const struct copying *c, const struct copy_target 
 static void harm_report(const struct copying *c, const struct copy_topic *t, enum harm harm)
 {
 	const struct copy_target *target = t->target;
-	const bool is_resumed = c->had_offsets && target->had_records && !t->is_adoption_noted;
 	const int64_t count = target->harms.committed[harm];
 	const char *s = count == 1 ? "" : "s";
 	/* What every run does is taken as intended after the first run's warning. */
 	void (*warn_first)(const struct copying *, const char *, ...) PRINTF_LIKE(2, 3) =
-		is_resumed ? copying_note : copying_warn;
+		harms_is_resumed(c, t) ? copying_note : copying_warn;
 
 	switch (harm) {
 	case HARM_DROPPED_TOMBSTONE:
@@ -119,8 +144,11 @@ static void harm_report(const struct copying *c, const struct copy_topic *t, enu
 			   "%.*s got %" PRId64 " record%s by Java's hash of the key, but the "
 			   "source's producers would write these keys to other partitions; "
 			   "--partitioner %s matches them",
-			   STR(target->name), count, s, harms_partitioner(&target->harms));
+			   STR(target->name), count, s,
+			   placement_infer(&target->harms.rehashed_keys, KEY_PARTITIONER_JAVA));
 		break;
+	case HARM_MIXED_PLACEMENT: harm_report_mixed(c, target, count); break;
+	case HARM_SPLIT_KEY: harm_report_split(c, target, count); break;
 	case HARM_COUNT: break;
 	}
 }
@@ -131,8 +159,7 @@ void harms_report(const struct copying *c)
 		struct harms *h = &c->known[i]->target->harms;
 
 		for (enum harm harm = 0; harm < HARM_COUNT; harm++) {
-			if (h->committed[harm] == 0 || h->is_reported[harm] ||
-			    (harm == HARM_REHASHED_KEY && !harms_partitioner(h)))
+			if (h->is_reported[harm] || !harm_is_evident(h, harm))
 				continue;
 			h->is_reported[harm] = true;
 			harm_report(c, c->known[i], harm);

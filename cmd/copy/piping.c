@@ -347,7 +347,7 @@ static int send_line(struct copying *c, struct copy_target *to, struct str line,
 	return producer_send_wait(c->producer,
 				  &(struct producer_record){
 					  .topic = to->name,
-					  .partition = copying_place(c, from, to, record.key),
+					  .partition = placement_choose(c, from, to, record.key),
 					  .timestamp = record.timestamp,
 					  .key = record.key,
 					  .value = record.value,
@@ -398,6 +398,8 @@ int piping_run(struct copying *c, struct err *err)
 		rc = err_set(err, E_INVALID,
 			     "--pipe: the command exited without reading all of its input "
 			     "(--max-messages limits the number of records)");
+	if (rc == 0 && c->options.is_pipe_json)
+		rc = placement_sample_target(c, c->dirty[0]->topic, err);
 	if (rc == 0)
 		rc = send_lines(c, &p->output, err);
 	piping_reset(&c->input);

@@ -70,6 +70,45 @@ placed()
 	[ "$(placed "$T-new" | wc -l)" = 20 ]
 }
 
+@test "copy --json --pipe: warns if hashed and kept keys follow different partitioners" {
+	set -- --json --pipe 'sed s/user1/user/'
+	keyed "$T" 4 librdkafka
+	keyed "$T-java" 4 java
+	warns "$T-a may have a key in two partitions" a copy "$T" "$T-a" "$@"
+	err_has "use --partitioner librdkafka"
+	is_silent a copy "$T" "$T-b" "$@" --partitioner librdkafka
+	[ -z "$(placed "$T-b" | cut -d ' ' -f 1 | uniq -d)" ]
+	is_silent a copy "$T-java" "$T-c" "$@"
+	warns "$T-d may have" a copy "$T-java" "$T-d" "$@" --partitioner sarama
+	[[ $stderr == *"use --partitioner java" ]]
+}
+
+@test "copy --json --pipe: a first run warns of keys that the target has elsewhere" {
+	local name
+
+	keyed "$T" 4 java
+	for name in kept piped hashed matched denied; do
+		keyed "$T-$name" 4 librdkafka
+	done
+	warns "$T-kept got at least" a copy "$T" "$T-kept" --json --pipe cat --offset 0 --max-messages 10
+	err_has "kavka producer --input json --partitioner librdkafka"
+	is_silent a copy "$T" "$T-kept" --json --pipe cat
+	a consumer "$T" --from-beginning -e --json | a producer "$T-piped" --input json --partitioner librdkafka
+	[ "$(placed "$T-piped" | wc -l)" = 20 ]
+
+	a copy "$T" "$T-renamed" --json --pipe 'sed s/user/id/'
+	set -- --offset 0 --json --pipe 'sed s/id/user/'
+	warns "$T-hashed got at least" a copy "$T-renamed" "$T-hashed" "$@"
+	err_has "use --partitioner librdkafka"
+	is_silent a copy "$T-renamed" "$T-matched" "$@" --partitioner librdkafka
+
+	a acls add --topic "$T-denied" --allow-principal 'User:*' --operation write
+	wait_for 60 eval '! a consumer "$T-denied" --from-beginning -e'
+	is_silent a copy "$T-renamed" "$T-denied" "$@"
+	a acls remove "$T-denied" --force
+	a topics delete "$T-denied"
+}
+
 @test "copy --json --pipe: a copy that began by key goes on so" {
 	keyed "$T" 4 librdkafka
 	keyed "$T-to" 4 java

@@ -1,0 +1,149 @@
+/* Chooses the target partition of each record, and collects evidence that a key ends up in two.
+ *
+ * With --json --pipe, an unchanged key keeps its partition and any other is hashed. The two agree
+ * only if the source's producers use the same hash, and both may disagree with whoever has written
+ * the target before. Another rule would move the keys of existing copies, so harms.c reports it. */
+#include "cmd/copy/copy_int.h"
+
+#include "transfer/log_sample.h"
+
+/* A partitioner is inferred from this many keys, if it explains nearly all of them. */
+#define TALLY_KEYS_MIN 8
+#define TALLY_KEYS_MAX 1000
+#define EXPLAINED_PERCENT_MIN 90
+
+#define SAMPLE_PARTS_MAX 16
+#define SAMPLE_RECORD_COUNT 100
+
+/* A key that the target had before this run. */
+struct target_key {
+	struct map_node node;
+	uint64_t hash;
+	int32_t partition; /* -1: it is in several already */
+};
+
+/* ---- Inferring a partitioner ----------------------------------------------------------------- */
+
+static void tally_add(struct partitioner_tally *tally, struct str key, int32_t partition,
+		      int32_t partition_count)
+{
+	if (tally->key_count == TALLY_KEYS_MAX)
+		return;
+	tally->key_count++;
+	for (enum key_partitioner p = KEY_PARTITIONER_JAVA; p < ARRAY_LEN(tally->match_counts); p++)
+		tally->match_counts[p] += key_partition(p, key, partition_count) == partition;
+}
+
+const char *placement_infer(const struct partitioner_tally *tally, enum key_partitioner rival)
+{
+	static const char *const names[] = {[KEY_PARTITIONER_JAVA] = "java",
+					    [KEY_PARTITIONER_LIBRDKAFKA] = "librdkafka",
+					    [KEY_PARTITIONER_SARAMA] = "sarama"};
+
+	if (tally->key_count < TALLY_KEYS_MIN)
+		return NULL;
+	for (enum key_partitioner p = KEY_PARTITIONER_JAVA; p < ARRAY_LEN(names); p++)
+		if (tally->match_counts[p] > tally->match_counts[rival] &&
+		    tally->match_counts[p] * 100 >= tally->key_count * EXPLAINED_PERCENT_MIN)
+			return names[p];
+	return NULL;
+}
+
+/* ---- The target's keys ----------------------------------------------------------------------- */
+
+static struct target_key *target_key_find(const struct copying *c, struct str key)
+{
+	const uint64_t hash = hash_bytes(key.data, key.len);
+	struct map_node *node = map_get(&c->target_keys, &hash, sizeof(hash));
+
+	return node ? CONTAINER_OF(node, struct target_key, node) : NULL;
+}
+
+static void target_key_add(void *ctx, struct str topic, int32_t partition, const struct record *r)
+{
+	struct copying *c = ctx;
+	struct copy_target *target = plan_target(c, topic);
+	const struct str key = {(const char *)r->key.data, r->key.len};
+	struct target_key *entry;
+
+	if (!key.data)
+		return;
+	entry = target_key_find(c, key);
+	if (entry) {
+		if (entry->partition != partition)
+			entry->partition = -1;
+		return;
+	}
+	entry = arena_alloc(&c->arena, sizeof(*entry));
+	*entry = (struct target_key){.hash = hash_bytes(key.data, key.len), .partition = partition};
+	map_put(&c->target_keys, &entry->node, &entry->hash, sizeof(entry->hash));
+	tally_add(&target->harms.existing_keys, key, partition, target->partition_count);
+}
+
+int placement_sample_target(struct copying *c, const struct copy_topic *t, struct err *err)
+{
+	struct copy_target *target = t->target;
+	struct log_sample sample = {.client = c->target.client,
+				    .part_count = (size_t)target->partition_count,
+				    .parts_max = SAMPLE_PARTS_MAX,
+				    .record_count = SAMPLE_RECORD_COUNT,
+				    .visit = target_key_add,
+				    .ctx = c};
+
+	if (target->is_sampled || !target->had_records || target->partition_count == 1 ||
+	    harms_is_resumed(c, t))
+		return 0;
+	target->is_sampled = true;
+	sample.parts = arena_array(&c->session_arena, sample.part_count, sizeof(*sample.parts));
+	for (int32_t i = 0; i < target->partition_count; i++)
+		sample.parts[i] = (struct position){.topic = target->name, .partition = i};
+	return log_sample_read(&sample, err);
+}
+
+/* ---- Placing --------------------------------------------------------------------------------- */
+
+bool placement_keeps_partition(const struct copy_part *part)
+{
+	return part->topic->layout != LAYOUT_BY_KEY &&
+	       part->index < part->topic->target->partition_count;
+}
+
+/* For a key that the command has printed. `kept` is the partition that it keeps; -1: none. */
+static void placement_check_piped(const struct copying *c, struct copy_target *to, struct str key,
+				  int32_t kept)
+{
+	const int32_t hashed = key_partition(c->options.partitioner, key, to->partition_count);
+	const int32_t chosen = kept >= 0 ? kept : hashed;
+	const struct target_key *existing = target_key_find(c, key);
+	struct harms *h = &to->harms;
+
+	if (kept >= 0) {
+		tally_add(&h->kept_keys, key, kept, to->partition_count);
+		h->pending[HARM_MIXED_PLACEMENT] += kept != hashed;
+	} else {
+		h->has_hashed_key = true;
+	}
+	if (existing && existing->partition >= 0 && existing->partition != chosen) {
+		h->pending[HARM_SPLIT_KEY]++;
+		h->has_split_kept_key |= kept >= 0;
+	}
+}
+
+int32_t placement_choose(const struct copying *c, const struct copy_part *from,
+			 struct copy_target *to, struct slice key)
+{
+	const struct str text = {(const char *)key.data, key.len};
+	const int32_t kept = from && placement_keeps_partition(from) ? from->index : -1;
+
+	if (key.data && c->options.pipe)
+		placement_check_piped(c, to, text, kept);
+	if (kept >= 0 || !key.data)
+		return kept;
+	if (c->options.partitioner != KEY_PARTITIONER_NONE)
+		return key_partition(c->options.partitioner, text, to->partition_count);
+	if (from && to->partition_count > 1) {
+		to->harms.pending[HARM_REHASHED_KEY]++;
+		tally_add(&to->harms.rehashed_keys, text, from->index, from->topic->part_count);
+	}
+	return -1;
+}

@@ -1,0 +1,87 @@
+#include "transfer/log_sample.h"
+
+#include "client/admin/peek.h"
+#include "transfer/planner.h"
+
+#include <stdlib.h>
+
+/* Bounds the bytes where records are large, aborted or compacted away. */
+#define FETCH_ROUNDS_MAX 3
+
+/* Every topic's first partition precedes any topic's second. */
+static int index_order(const void *left, const void *right)
+{
+	const struct position *a = left, *b = right;
+
+	return a->partition - b->partition;
+}
+
+static void sample_add(struct peek *peek, const struct position *part, int64_t offset,
+		       int64_t end_offset)
+{
+	if (offset < end_offset)
+		peek->targets[peek->count++] = (struct peek_target){
+			.topic = part->topic,
+			.partition = part->partition,
+			.offset = offset,
+			.record_count = end_offset - offset,
+		};
+}
+
+/* Fills in the targets of `peek`. */
+static int sample_plan(const struct log_sample *s, struct peek *peek, struct err *err)
+{
+	struct position *starts, *ends = s->parts;
+	size_t left_count = s->parts_max;
+	int rc;
+
+	qsort(ends, s->part_count, sizeof(*ends), index_order);
+	rc = planner_list_offsets(s->client, OFFSET_BEGINNING, false, true, ends, s->part_count,
+				  err);
+	if (rc < 0)
+		return rc;
+	starts = arena_memdup(peek->arena, ends, s->part_count * sizeof(*ends));
+	rc = planner_list_offsets(s->client, OFFSET_END, false, true, ends, s->part_count, err);
+	if (rc < 0)
+		return rc;
+
+	peek->targets = arena_array(peek->arena, 2 * s->parts_max, sizeof(*peek->targets));
+	for (size_t i = 0; i < s->part_count && left_count > 0; i++) {
+		const int64_t start_offset = starts[i].offset, end_offset = ends[i].offset;
+		const int64_t tail_offset = MAX(start_offset, end_offset - s->record_count);
+
+		if (ends[i].error || start_offset >= end_offset)
+			continue;
+		sample_add(peek, &ends[i], tail_offset, end_offset);
+		sample_add(peek, &ends[i], start_offset,
+			   MIN(start_offset + s->record_count, tail_offset));
+		left_count--;
+	}
+	return 0;
+}
+
+int log_sample_read(const struct log_sample *sample, struct err *err)
+{
+	struct arena arena;
+	struct err ignored = {0};
+	struct peek peek = {.client = sample->client,
+			    .arena = &arena,
+			    .fails_fast = true,
+			    .round_max = FETCH_ROUNDS_MAX};
+	int rc;
+
+	if (sample->part_count == 0)
+		return 0;
+	arena_init(&arena);
+	rc = sample_plan(sample, &peek, &ignored);
+	if (rc == 0 && peek.count > 0)
+		rc = peek_run(&peek, &ignored);
+	for (size_t i = 0; rc == 0 && i < peek.count; i++) {
+		const struct peek_target *t = &peek.targets[i];
+
+		for (const struct peek_record *r = t->records; r; r = r->next)
+			sample->visit(sample->ctx, t->topic, t->partition, &r->record);
+	}
+	arena_fini(&arena);
+	return rc == E_INTERRUPTED ? err_set(err, rc, "%s", err_text(rc)) : 0;
+}

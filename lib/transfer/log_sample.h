@@ -1,0 +1,26 @@
+/* Reads the oldest and newest records of some partitions, as evidence for a warning. A partition
+ * that is denied or unavailable contributes nothing, and is not waited for. */
+#ifndef KAVKA_TRANSFER_LOG_SAMPLE_H
+#define KAVKA_TRANSFER_LOG_SAMPLE_H
+
+#include "client/consumer/consumer.h"
+
+struct record;
+
+struct log_sample {
+	struct client *client;
+	/* Topics and partitions, otherwise zeroed. They are reordered and overwritten. */
+	struct position *parts;
+	size_t part_count;
+	/* Of the partitions with records, so many are read: those with the lowest indexes. */
+	size_t parts_max;
+	int64_t record_count; /* at each end of a partition */
+	/* Borrows the record, and may block. */
+	void (*visit)(void *ctx, struct str topic, int32_t partition, const struct record *r);
+	void *ctx;
+};
+
+/* Waits. 0 or E_INTERRUPTED. */
+MUST_USE int log_sample_read(const struct log_sample *sample, struct err *err);
+
+#endif
