@@ -258,7 +258,7 @@ struct transfer {
 	int64_t read_pos, acknowledged_bytes;
 	int64_t active_ms; /* when the last byte moved */
 	int rc;            /* of the stream's function that aborted it */
-	bool is_silent;
+	bool is_silent, has_retry_after;
 };
 
 /* After a function of the stream has moved bytes. Returns whether to continue. */
@@ -295,11 +295,13 @@ static size_t transfer_header(char *line, size_t size, size_t count, void *ctx)
 	size_t len = size * count;
 	const char *colon = memchr(line, ':', len);
 
-	if (colon && t->stream->header) {
+	if (colon) {
 		const struct str name = {line, (size_t)(colon - line)};
 
-		t->stream->header(t->stream->ctx, name,
-				  java_trim((struct str){colon + 1, len - name.len - 1}));
+		t->has_retry_after |= str_is_nocase(name, "Retry-After");
+		if (t->stream->header)
+			t->stream->header(t->stream->ctx, name,
+					  java_trim((struct str){colon + 1, len - name.len - 1}));
 	}
 	t->active_ms = clock_mono_ms();
 	return len;
@@ -358,11 +360,11 @@ static void set_callbacks(CURL *curl, struct transfer *t)
 	lib.curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
 	lib.curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, transfer_poll);
 	lib.curl_easy_setopt(curl, CURLOPT_XFERINFODATA, t);
-	if (!t->request->stream)
-		return;
 	lib.curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, transfer_header);
 	lib.curl_easy_setopt(curl, CURLOPT_HEADERDATA, t);
 	lib.curl_easy_setopt(curl, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
+	if (!t->request->stream)
+		return;
 	lib.curl_easy_setopt(curl, CURLOPT_BUFFERSIZE, STREAM_BUFFER_BYTES);
 	if (!t->stream->read)
 		return;
@@ -438,6 +440,8 @@ int http_client_send(struct http_client *client, const struct http_request *requ
 	lib.curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &retry_after_s);
 	if (retry_after_s > 0)
 		result->retry_after_ms = MIN(retry_after_s, INT32_MAX) * 1000;
+	else if (transfer.has_retry_after) /* 0 or a past date, which libcurl reports as absent */
+		result->retry_after_ms = 1;
 	lib.curl_easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &sent_bytes);
 	lib.curl_easy_getinfo(curl, CURLINFO_SSL_VERIFYRESULT, &verify_result);
 	if (code == CURLE_OK)

@@ -48,6 +48,7 @@ struct http_session {
 /* The attempts of one request. A round tries each address at most once. */
 struct rounds {
 	int64_t start_ms, count;
+	bool may_have_deleted; /* a DELETE has failed without being declined */
 	/* Of the current round. */
 	bool is_transient;
 	int64_t retry_after_ms;
@@ -515,10 +516,14 @@ static int session_attempt(struct http_session *s, struct http_exchange *x, stru
 	s->has_responded |= rc == 0;
 	rounds->is_transient |= http_status_is_transient(result.status);
 	rounds->retry_after_ms = MAX(rounds->retry_after_ms, result.retry_after_ms);
+
+	bool is_in_doubt = rc < 0 || (x->status >= 500 && !http_status_is_deferral(x->status));
+	/* A second DELETE would report that the first has left nothing to delete. */
+	bool may_have_deleted = is_in_doubt && s->has_connected && strcmp(x->method, "DELETE") == 0;
+
+	rounds->may_have_deleted |= may_have_deleted;
 	if (rc == E_UNREACHABLE) {
 		bool was_reached = s->has_connected || s->has_responded;
-		/* A second DELETE would report that the first has left nothing to delete. */
-		bool may_have_deleted = s->has_connected && strcmp(x->method, "DELETE") == 0;
 
 		rc = session_explain(s, x->url, result.failure, why.text, err);
 		if (c->is_patient || (was_reached && rc != E_TIMEOUT && !may_have_deleted))
@@ -549,8 +554,10 @@ static int64_t rounds_backoff_ms(const struct rounds *rounds, const struct http_
 			return -1;
 		return MAX(backoff_ms, asked_ms);
 	}
-	if (rounds->retry_after_ms > 0)
-		return spent_ms + rounds->retry_after_ms < timeout_ms ? rounds->retry_after_ms : -1;
+	if (rounds->retry_after_ms > 0) {
+		backoff_ms = MAX(backoff_ms, rounds->retry_after_ms);
+		return spent_ms + backoff_ms < timeout_ms ? backoff_ms : -1;
+	}
 	return rounds->count < ROUNDS ? backoff_ms : -1;
 }
 
@@ -567,7 +574,7 @@ static int rounds_await_next(struct rounds *rounds, const struct http_config *c,
 		return 0;
 	if (rounds->retry_after_ms > 0 && end_ms - rounds->start_ms > SILENT_WAIT_MS)
 		say_warn("%s %s is busy; retrying in %lld s", c->service->name, url,
-			 (long long)backoff_ms / 1000);
+			 (long long)(backoff_ms + 999) / 1000);
 	while (clock_mono_ms() < end_ms) {
 		nanosleep(&(struct timespec){.tv_nsec = INTERRUPT_POLL_MS * 1000000L}, NULL);
 		if (c->is_interrupted && c->is_interrupted())
@@ -642,6 +649,11 @@ static int session_retry(struct http_session *s, struct http_exchange *x, json_t
 	for (struct rounds rounds = {.start_ms = clock_mono_ms()};;) {
 		int rc = session_round(s, x, &rounds, err);
 
+		if (rc == 0 && x->status == 404 && rounds.may_have_deleted)
+			return err_set(err, E_UNREACHABLE,
+				       "%s: the outcome is unknown: DELETE %s failed but may have "
+				       "been applied, and its retry got HTTP 404",
+				       x->url, x->path);
 		if (rc == 0)
 			return http_session_parse(s, x, out, err);
 		if (rc == E_INTERRUPTED)
@@ -655,6 +667,47 @@ static int session_retry(struct http_session *s, struct http_exchange *x, json_t
 		if (next <= 0)
 			return next < 0 ? next : rc;
 	}
+}
+
+/* Whether the error code of a 404 says what is missing, as 40403 does for a schema. */
+static bool response_has_subcode(const struct http_exchange *x)
+{
+	json_t *json = response_load(x);
+	json_int_t code = json_integer_value(json_object_get(json, "error_code"));
+
+	json_decref(json);
+	return code / 100 == x->status && code % 100 != 0;
+}
+
+/* A 404 without a subcode is the response to an unknown route: the URL may have a wrong path or be
+ * another service's, or the server may lack only that route. E_NOT_FOUND if the URL is right. */
+static int session_confirm_not_found(struct http_session *s, const struct http_exchange *x,
+				     struct err *err)
+{
+	const struct http_service *service = s->config.service;
+	struct http_exchange probe = {.method = "GET", .path = service->probe_path};
+	struct err why = {0};
+	json_t *json = NULL;
+	int rc;
+
+	if (!probe.path || response_has_subcode(x))
+		return E_NOT_FOUND;
+	out_init(&probe.response, HTTP_BODY_BYTES_MAX);
+	rc = session_retry(s, &probe, &json, &why);
+	out_fini(&probe.response);
+	json_decref(json);
+	if (rc == 0 || rc == E_AUTH)
+		return E_NOT_FOUND;
+	if (rc == E_UNREACHABLE || rc == E_TIMEOUT || rc == E_INTERRUPTED)
+		return err_set(err, rc, "%s", why.text);
+	return err_set(err, E_MALFORMED,
+		       "%s: unknown route (HTTP 404 for %s): is this the address of a %s?", x->url,
+		       x->path, service->name);
+}
+
+void http_session_forget_outage(struct http_session *s)
+{
+	s->outage_ms = 0;
 }
 
 int http_session_call(struct http_session *s, const char *method, const char *path,
@@ -678,6 +731,8 @@ int http_session_call(struct http_session *s, const char *method, const char *pa
 	x.body = str_of(text);
 	out_init(&x.response, HTTP_BODY_BYTES_MAX);
 	rc = session_retry(s, &x, out, &s->last_error);
+	if (rc == E_NOT_FOUND)
+		rc = session_confirm_not_found(s, &x, &s->last_error);
 	out_fini(&x.response);
 	free(text);
 

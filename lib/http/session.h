@@ -32,6 +32,9 @@ struct http_service {
 	const char *url_key;
 	/* Whether a POST to this path only reads. NULL: none does. */
 	bool (*is_query)(const char *path);
+	/* A resource that always exists, by which http_session_call() tells a wrong URL from a
+	 * missing resource. NULL: every 404 in the service's format is the latter. */
+	const char *probe_path;
 };
 
 struct http_config {
@@ -76,9 +79,12 @@ void http_session_free(struct http_session *s); /* NULL is fine */
  * "latest" is not. `path` is percent-encoded, and `body` may be NULL. Gives the JSON of a 2xx
  * response. E_UNREACHABLE, E_TIMEOUT, E_AUTH (401, 403), E_NOT_FOUND (the service's own 404),
  * E_INVALID (its other errors), E_MALFORMED (the response is not the service's). The message names
- * the address. */
+ * the address. A DELETE that finds nothing after an attempt that may have been applied is
+ * E_UNREACHABLE: its outcome is unknown. */
 MUST_USE int http_session_call(struct http_session *s, const char *method, const char *path,
 			       const json_t *body, json_t **out, struct err *err);
+/* Has the next call send its request instead of failing fast. */
+void http_session_forget_outage(struct http_session *s);
 
 struct http_exchange {
 	const char *method, *path;

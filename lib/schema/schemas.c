@@ -91,6 +91,7 @@ static const struct http_service registry_service = {
 	.content_type = "application/vnd.schemaregistry.v1+json",
 	.url_key = "schema.registry.url",
 	.is_query = registry_is_query,
+	.probe_path = "/config",
 };
 
 int schemas_new(struct schemas **out, const struct http_config *config, struct err *err)
@@ -131,6 +132,7 @@ void schemas_forget_failures(struct schemas *r)
 		if (a->rc < 0)
 			answer_free(r, a);
 	}
+	http_session_forget_outage(r->http);
 }
 
 void schemas_free(struct schemas *r)

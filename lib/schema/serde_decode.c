@@ -212,19 +212,20 @@ static int serde_decode_part(struct serde *s, enum serde_part part, struct str t
 		*out = stored;
 		return 0;
 	}
-	if (!p->is_auto && !s->raw_on_error) {
-		rc = part_decode(s, p, topic, record, bytes, out, err);
-		return rc < 0 ? err_add(err, rc, "%s", p->word) : 0;
-	}
-	p->error = (struct err){0};
+	p->error.code = 0;
+	p->error.text[0] = '\0';
 	rc = part_decode(s, p, topic, record, bytes, out, &p->error);
 	if (rc == 0)
 		return 0;
-	if (rc == E_INTERRUPTED || (serde_is_outage(rc) && !tolerates_outage)) {
-		/* The caller may retry this record. */
-		if (p->is_framed)
-			schemas_forget_failures(s->schemas);
-		return err_set(err, rc, "%s: %s", p->word, err_message(&p->error));
+
+	bool may_be_retried = rc == E_INTERRUPTED || (serde_is_outage(rc) && !tolerates_outage);
+
+	if (may_be_retried && p->is_framed)
+		schemas_forget_failures(s->schemas);
+	if (may_be_retried || (!p->is_auto && !s->raw_on_error)) {
+		if (err)
+			*err = p->error;
+		return err_add(err, rc, "%s", p->word);
 	}
 	*out = stored;
 	out->error = err_message(&p->error);

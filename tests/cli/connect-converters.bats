@@ -81,6 +81,15 @@ round_trip()
 		value.converter.basic.auth.user.info=ann:hunter3
 	await_state denied RUNNING FAILED
 	rest_holds /connectors/denied/status '.tasks[0].trace | contains("hunter") | not'
+
+	# Nor is a wrong path in the URL.
+	connector_put misrouted connector.class=FileStreamSink "file=$PWD/denied.txt" "topics=$T" \
+		errors.tolerance=all value.converter=io.confluent.connect.avro.AvroConverter \
+		"value.converter.schema.registry.url=$url/api" "$tls.location=$PWD/cert.pem" \
+		value.converter.basic.auth.credentials.source=USER_INFO \
+		value.converter.basic.auth.user.info=ann:hunter2
+	await_state misrouted RUNNING FAILED
+	rest_holds /connectors/misrouted/status '.tasks[0].trace | contains("unknown route")'
 }
 
 @test "Protobuf: the registry keeps the scale of a decimal" {

@@ -59,6 +59,13 @@ consume() { decoded consumer "$@" --from-beginning --exit --isolation-level read
 	[ "$(consume "$T-to" | xargs)" = "7 7" ]
 }
 
+@test "registry outage: each retry of a copy sends a request" {
+	run -0 "$KAVKA_BIN" copy -b "$BROKER" "$T" "$T-to" --offset 1 --value-format avro --jq .==7 \
+		"$PROXY/busy"
+	[ "$(grep -c "resuming from" <<<"$output")" = 1 ]
+	[ "$(consume "$T-to")" = 7 ]
+}
+
 @test "registry outage: a group resumes at the record, with each kind of filter" {
 	local filter
 
@@ -89,6 +96,7 @@ consume() { decoded consumer "$@" --from-beginning --exit --isolation-level read
 
 @test "registry outage: a schema id that the registry does not know stops no copy" {
 	k producer "$T" --value-format hex <<<007fffffffff
+	decoded copy "$T" "$T-terse" --grep 7 "$PROXY/terse"
 	decoded copy "$T" "$T-to" --grep 7
 	[ "$(consume "$T-to" | xargs)" = "7 7" ]
 }
@@ -96,10 +104,11 @@ consume() { decoded consumer "$@" --from-beginning --exit --isolation-level read
 @test "registry outage: a proxy's own response is no verdict on a record" {
 	local page
 
-	for page in html fail/{404,200}/schemas; do
+	for page in html wrong-path fail/{404,200}/schemas; do
 		run -1 decoded copy "$T" "$T-to" --grep 7 "$PROXY/$page"
 		run -1 k consumer "$T" --group "$T" --from-beginning --exit --value-format avro \
 			--skip-message-on-error "$PROXY/$page"
+		run -1 consume "$T" --group "$T" --exec true "$PROXY/$page"
 		run -0 consume "$T" --grep 7 "$PROXY/$page"
 	done
 	decoded copy "$T" "$T-to" --grep 7

@@ -129,7 +129,8 @@ consume()
 		registry register "$subject" int.avsc
 	done
 	[ "$(registry delete "$T" latest --json | jq -c .versions)" = '[2]' ]
-	run -5 registry delete "$T-flaky" latest
+	run -3 registry delete "$T-flaky" latest
+	out_has "the outcome is unknown"
 	[ "$(registry versions "$T" "$T-flaky" --json | jq -sc 'map(.version)')" = "[1,1]" ]
 }
 

@@ -18,7 +18,8 @@ static struct arena arena;
 static const char *url;
 static struct err err;
 static _Atomic int request_count;
-static _Atomic int limited_count; /* the first requests get status 429 */
+static _Atomic int limited_count;             /* the first requests get status 429 */
+static const char *_Atomic limited_for = "1"; /* their Retry-After */
 
 static const char *header_or_dash(const struct http_call *call, const char *name)
 {
@@ -32,7 +33,7 @@ static void echo(struct http_call *call)
 {
 	unsigned status = (unsigned)strtoul(call->path + 1, NULL, 10);
 	const char *text = "{\"error_code\":7,\"message\":\"no\"}";
-	const char *retry_after = status == 429 ? "3600" : "1";
+	const char *retry_after = status == 429 ? "3600" : limited_for;
 
 	if (request_count++ < limited_count)
 		status = 429;
@@ -164,6 +165,42 @@ static void retry_after_is_obeyed_within_the_timeout(void **state UNUSED)
 	call((struct http_config){.urls = url, .timeout_ms = 60000}, "/429", E_UNREACHABLE);
 	call((struct http_config){.urls = url, .is_patient = true}, "/429", E_UNREACHABLE);
 	assert_int_equal(request_count, 2);
+}
+
+static void retry_after_may_be_zero_or_past(void **state UNUSED)
+{
+	static const char *const values[] = {"0", "Fri, 31 Dec 1999 23:59:59 GMT"};
+
+	for (size_t i = 0; i < ARRAY_LEN(values); i++) {
+		limited_for = values[i];
+		limited_count = request_count + 2;
+		call((struct http_config){.urls = url}, "/a", 0);
+	}
+	limited_for = "1";
+}
+
+/* The first address responds with `status`, and the second with 404. */
+static int not_found_after(const char *method, int status)
+{
+	const struct http_config config = {
+		.service = &service, .urls = arena_printf(&arena, "%s/%d,%s", url, status, url)};
+	struct http_session *session;
+	json_t *json;
+	int rc;
+
+	assert_int_equal(http_session_new(&session, &config, NULL), 0);
+	rc = http_session_call(session, method, "/404", NULL, &json, &err);
+	http_session_free(session);
+	return rc;
+}
+
+static void a_failed_delete_may_have_been_applied(void **state UNUSED)
+{
+	assert_int_equal(not_found_after("DELETE", 500), E_UNREACHABLE);
+	assert_int_equal(not_found_after("DELETE", 504), E_UNREACHABLE);
+	assert_non_null(strstr(err.text, "the outcome is unknown"));
+	assert_int_equal(not_found_after("DELETE", 503), E_NOT_FOUND);
+	assert_int_equal(not_found_after("GET", 500), E_NOT_FOUND);
 }
 
 static void a_permanent_failure_is_no_outage_to_a_daemon(void **state UNUSED)
@@ -301,6 +338,8 @@ int main(void)
 		cmocka_unit_test(fetch_requires_status_200_and_a_body_that_fits),
 		cmocka_unit_test(an_unavailable_address_fails_over),
 		cmocka_unit_test(retry_after_is_obeyed_within_the_timeout),
+		cmocka_unit_test(retry_after_may_be_zero_or_past),
+		cmocka_unit_test(a_failed_delete_may_have_been_applied),
 		cmocka_unit_test(a_permanent_failure_is_no_outage_to_a_daemon),
 		cmocka_unit_test(a_request_is_repeated_only_if_that_is_safe),
 		cmocka_unit_test(a_connect_timeout_fails_over),
