@@ -33,6 +33,7 @@ struct copy {
 	struct run *run;
 	const struct copy_args *args;
 	enum output_format format;
+	struct cluster_args to; /* with what copy_implied_target() adds */
 	struct copy_options options;
 	struct decoding decoding;
 	struct copying *copying;
@@ -391,14 +392,14 @@ static struct client_config *copy_implied_target(struct copy *c, const char *sou
 	bool has_variable = variable && *variable;
 	bool is_unambiguous = has_variable && str_eq(str_of(variable), str_of(source_servers));
 	bool is_source = is_unambiguous || (!has_variable && !keeps_name);
-	struct cluster_args to = c->args->to;
+	struct cluster_args *to = &c->to;
 	struct client_config *target;
 
 	if (is_source)
-		to.bootstrap_server = source_servers;
-	if (is_source && !to.profile)
-		to.profile = connect_profile_name(&c->args->cluster, &c->run->arena);
-	target = connect_config(&to, CLIENT_PRODUCER, err);
+		to->bootstrap_server = source_servers;
+	if (is_source && !to->profile)
+		to->profile = connect_profile_name(&c->args->cluster, &c->run->arena);
+	target = connect_config(to, CLIENT_PRODUCER, err);
 	if (target && !is_unambiguous)
 		output_warn(c->run,
 			    "the target names no servers: writing to the %s cluster, "
@@ -416,6 +417,7 @@ static int copy_open(struct copy *c, struct err *err)
 
 	if (!source)
 		return err->code;
+	c->to = args->to;
 	c->options.group_prefix = name_prefix(&args->cluster, &c->run->arena);
 	if (c->options.is_one_cluster)
 		target = connect_config(&args->cluster, CLIENT_PRODUCER, err);
@@ -424,6 +426,15 @@ static int copy_open(struct copy *c, struct err *err)
 	else
 		target = copy_implied_target(c, client_config_str(source, CC_BOOTSTRAP_SERVERS),
 					     err);
+	if (target && !c->options.is_one_cluster)
+		c->options.id_check = id_check_new(&(struct id_check_options){
+			.args = &args->registry,
+			.source = registry_env_of(&args->cluster),
+			.target = registry_env_of(&c->to),
+			.warn = copy_warn,
+			.note = copy_note,
+			.ctx = c,
+		});
 	if (target)
 		return copying_new(&c->copying, &c->options, source, target, err);
 	client_config_free(source);
@@ -473,6 +484,7 @@ static int copy_run(struct run *run, void *data)
 	else
 		code = copy_until_done(&c);
 	copying_free(c.copying);
+	id_check_free(c.options.id_check);
 	decoding_fini(&c.decoding);
 	filter_free(c.options.origins);
 	return code;

@@ -161,6 +161,7 @@ struct copy_topic {
 	bool is_unverified;      /* see history.c */
 	bool is_restart_noted, is_adoption_noted, is_gap_noted, is_growth_noted, is_seek_noted;
 	int64_t copied_count;
+	int64_t whole_batch_count; /* see copy_check_ids() */
 	struct copy_route *routes;
 	const char *conflict; /* with the configs of its target, until it is reported; else NULL */
 

@@ -19,6 +19,7 @@
 #include "format/formatter.h"
 #include "pattern/filter.h"
 #include "range/time_window.h"
+#include "schema/id_check.h"
 #include "selector/selector.h"
 
 struct copying;
@@ -52,6 +53,7 @@ struct copy_options {
 	const char *pipe;            /* a shell command that transforms the records; NULL: none */
 	struct formatter *formatter; /* of its input */
 	bool is_pipe_json;           /* its output is records as JSON, not values */
+	struct id_check *id_check;   /* gets the records that are written; may be NULL */
 
 	/* One line about something that the user should know. */
 	void (*note)(void *ctx, const char *text);

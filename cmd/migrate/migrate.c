@@ -158,6 +158,7 @@ static int migrate_connect(struct migrate *m, struct err *err)
 	if (!connect_names_servers(&target))
 		return err_set(err, E_USAGE,
 			       "--to is required: the target's host:port, or its profile");
+	m->target_args = target;
 	m->target_prefix = name_prefix(&target, &m->run->arena);
 	m->state_topic =
 		str_of(arena_printf(&m->run->arena, "%s" TRANSFER_STATE_TOPIC, m->target_prefix));
@@ -475,8 +476,10 @@ static int migrate_clusters(struct migrate *m)
 	m->signals.react = migrate_signalled;
 	m->signals.ctx = m;
 	rc = migrate_retry(m, migrate_check, false, &err);
-	if (rc == 0)
+	if (rc == 0) {
 		report_selection(m);
+		rc = schema_ids_check(m, &err);
+	}
 	if (rc == 0 && m->args->verify)
 		rc = migrate_verify(m, &err);
 	else if (rc == 0)

@@ -4,6 +4,7 @@
  *	checks.c	the rights that are needed on both clusters
  *	settings.c	ACLs and quotas
  *	timestamps.c	the configs that must wait for the last record
+ *	schema_ids.c	the records' meaning under the target's schema registry
  *	cutover.c	what else matters when the clients switch
  *	report.c	the output */
 #ifndef KAVKA_CMD_MIGRATE_INT_H
@@ -49,7 +50,8 @@ struct migrate {
 	bool has_groups;
 	unsigned sections; /* enum spec_section: those that are carried over */
 	struct connection source, target;
-	const char *target_prefix; /* of generated names */
+	struct cluster_args target_args; /* including --to */
+	const char *target_prefix;       /* of generated names */
 	struct str state_topic;
 	const char *transactional_id;
 	struct transfer *transfer;
@@ -104,6 +106,9 @@ MUST_USE int settings_protect_late_topics(void *ctx, struct err *err);
 /* timestamps.c: between the plan and the run, and after a complete run. */
 MUST_USE int timestamps_suspend(struct migrate *m, struct err *err);
 MUST_USE int timestamps_restore(struct migrate *m, struct err *err);
+
+/* schema_ids.c: after the plan. 0 or E_INTERRUPTED. */
+MUST_USE int schema_ids_check(struct migrate *m, struct err *err);
 
 /* cutover.c */
 /* Sets m->findings, after the plan or a complete run. */

@@ -430,7 +430,7 @@ bool serde_header_conflicts(const struct serde *s, enum serde_part part, struct 
 
 void part_report_rule(struct serde *s, struct part *p, const char *rule, const char *effect)
 {
-	if (!rule || map_get(&p->reported_rules, rule, strlen(rule)))
+	if (!rule || s->ignores_rules || map_get(&p->reported_rules, rule, strlen(rule)))
 		return;
 	map_put(&p->reported_rules, arena_zalloc(&s->arena, sizeof(struct map_node)), rule,
 		strlen(rule));

@@ -10,9 +10,7 @@
 
 #define SAY_PLACE "schema"
 
-/* The record header with the schema id, if any; the payload then has no frame. The last such header
- * wins. */
-static struct slice part_header(const struct part *p, const struct record *record)
+struct slice part_header(const struct part *p, const struct record *record)
 {
 	struct slice found = SLICE_NULL;
 	struct record_header header;

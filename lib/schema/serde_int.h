@@ -72,6 +72,7 @@ struct serde {
 	enum avro_decimals decimals;
 	enum outage_policy outage_policy;
 	bool is_plain, is_readable, raw_on_error, validates, is_confluent, is_dry;
+	bool ignores_rules;      /* of data contracts: its texts are shown to nobody */
 	struct schemas *schemas; /* NULL: no format needs them, or auto has no registry */
 	void (*note)(void *ctx, const char *text);
 	void *note_ctx;
@@ -82,6 +83,9 @@ enum avro_style serde_avro_style(const struct serde *s);
 enum protobuf_style part_mapping(const struct serde *s, const struct part *p);
 /* Of the record header that may hold the schema id. */
 const char *part_header_key(const struct part *p);
+/* The record header with the schema id, if any; the payload then has no frame. The last such header
+ * wins. */
+struct slice part_header(const struct part *p, const struct record *record);
 /* Warns once for each rule, which may be NULL. */
 void part_report_rule(struct serde *s, struct part *p, const char *rule, const char *effect);
 /* 0, or E_MALFORMED if the part's format needs another kind of schema. */

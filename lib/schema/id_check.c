@@ -1,0 +1,173 @@
+#include "schema/id_check.h"
+
+#include "base/mem.h"
+#include "schema/config.h"
+#include "schema/serde_int.h"
+#include "wire/batch.h"
+
+/* For keys and for values. Each id costs requests, and binary data may resemble any number. */
+#define IDS_MAX 64
+/* An unreachable registry must not delay a job that does not need it for long. */
+#define DEFAULT_TIMEOUT_MS 3000
+
+struct id_set {
+	uint32_t ids[IDS_MAX]; /* of a GUID, its first bytes */
+	size_t count;
+};
+
+struct id_check {
+	struct id_check_options options;
+	struct registry_args source_args, target_args;
+	struct serde *source, *target;
+	struct id_set seen[2]; /* by enum serde_part */
+	bool is_done;
+};
+
+static void id_check_abandon(struct id_check *check, const struct err *why)
+{
+	char *text = xasprintf("cannot compare the schema ids of the two registries: %s",
+			       err_message(why));
+
+	if (why->code != E_INTERRUPTED)
+		check->options.note(check->options.ctx, text);
+	free(text);
+	check->is_done = true;
+}
+
+/* $KAVKA_REGISTRY_URL says nothing of the target. */
+static bool registries_differ(const struct id_check_options *o)
+{
+	struct http_config source;
+	struct err ignored = {0};
+	struct arena arena;
+
+	arena_init(&arena);
+
+	const char *urls = o->target.setting(o->target.ctx, "schema.registry.url", &arena);
+	bool differ = urls &&
+		      config_read(&source, o->args, &o->source, NULL, &arena, &ignored) == 0 &&
+		      !http_urls_overlap(source.urls, urls);
+
+	arena_fini(&arena);
+	return differ;
+}
+
+/* A reader of any schema type, with the connection options of `given`. */
+static struct registry_args reader_args(const struct registry_args *given)
+{
+	return (struct registry_args){
+		.url = given->url,
+		.user = given->user,
+		.ca = given->ca,
+		.cert = given->cert,
+		.key = given->key,
+		.timeout_ms = given->timeout_ms ? given->timeout_ms : DEFAULT_TIMEOUT_MS,
+		.key_format = "registry",
+		.value_format = "registry",
+		.is_readable = true, /* so that logical types count */
+	};
+}
+
+struct id_check *id_check_new(const struct id_check_options *options)
+{
+	struct id_check *check;
+	struct err why = {0};
+
+	if (options->args->ignores_registry || !registries_differ(options))
+		return NULL;
+	check = xcalloc(1, sizeof(*check));
+	check->options = *options;
+	check->source_args = reader_args(options->args);
+	check->target_args =
+		reader_args(&(struct registry_args){.timeout_ms = options->args->timeout_ms});
+	if (serde_new(&check->source, &check->source_args, &options->source, NULL, &why) < 0 ||
+	    serde_new(&check->target, &check->target_args, &options->target, NULL, &why) < 0)
+		id_check_abandon(check, &why);
+	else
+		check->source->ignores_rules = check->target->ignores_rules = true;
+	return check;
+}
+
+void id_check_free(struct id_check *check)
+{
+	if (!check)
+		return;
+	serde_free(check->source);
+	serde_free(check->target);
+	free(check);
+}
+
+bool id_check_is_active(const struct id_check *check)
+{
+	return check && !check->is_done;
+}
+
+/* False if the set has the id already, or is full. */
+static bool id_set_add(struct id_set *set, uint32_t id)
+{
+	if (set->count == IDS_MAX)
+		return false;
+	for (size_t i = 0; i < set->count; i++)
+		if (set->ids[i] == id)
+			return false;
+	set->ids[set->count++] = id;
+	return true;
+}
+
+/* About the schema that the source's part has decoded last. */
+static void id_check_warn(struct id_check *check, const struct part *p, struct str topic,
+			  const char *finding)
+{
+	static const char *const formats[] = {[SCHEMA_AVRO] = "avro",
+					      [SCHEMA_JSON] = "json-schema",
+					      [SCHEMA_PROTOBUF] = "protobuf-json"};
+	char *text = xasprintf(
+		"the %ss of %.*s keep schema id %s, which %s in the target's registry; have their "
+		"consumers use the source's registry, or register the schema as %.*s-%s in the "
+		"target's and pipe kavka consumer --json into kavka producer --input json, both "
+		"with --%s-format %s",
+		p->word, STR(topic), p->last_frame.name, finding, STR(topic), p->word, p->word,
+		formats[p->last_frame.schema->kind]);
+
+	check->options.warn(check->options.ctx, text);
+	free(text);
+	check->is_done = true;
+}
+
+static void id_check_part(struct id_check *check, enum serde_part part, struct str from,
+			  struct str to, const struct record *record)
+{
+	const struct part *p = &check->source->parts[part];
+	struct serde_text before, after;
+	struct err why = {0};
+	int rc = serde_decode(check->source, part, from, record, &before, &why);
+
+	/* The record has no meaning to preserve. */
+	if (rc < 0 && !serde_is_outage(rc) && rc != E_INTERRUPTED)
+		return;
+	if (rc == 0)
+		rc = serde_decode(check->target, part, to, record, &after, &why);
+	if (rc == E_NOT_FOUND && check->options.expects_missing)
+		return;
+	if (serde_is_outage(rc) || rc == E_INTERRUPTED || rc == E_USAGE)
+		id_check_abandon(check, &why);
+	else if (rc == E_NOT_FOUND)
+		id_check_warn(check, p, to, "does not exist");
+	else if (rc < 0 || !str_eq(before.text, after.text))
+		id_check_warn(check, p, to, "is another schema");
+}
+
+void id_check_record(struct id_check *check, struct str from, struct str to,
+		     const struct record *record)
+{
+	for (enum serde_part part = SERDE_KEY; part <= SERDE_VALUE && id_check_is_active(check);
+	     part++) {
+		const struct slice bytes = part == SERDE_KEY ? record->key : record->value;
+		const struct slice header = part_header(&check->source->parts[part], record);
+		const struct slice frame = header.data ? header : bytes;
+
+		if (bytes.data && schema_has_frame(frame) &&
+		    id_set_add(&check->seen[part], be32(frame.data + 1)))
+			id_check_part(check, part, from, to, record);
+	}
+}

@@ -1,0 +1,94 @@
+#!/usr/bin/env bats
+# copy and migrate between clusters that each have their own schema registry.
+# bats file_tags=slow
+
+# shellcheck disable=SC2154  # support_dir is set by env.sh
+load common
+load transfer
+
+ORDER='{"type":"record","name":"Order","fields":[{"name":"cents","type":"long"}]}'
+PERSON='{"type":"record","name":"Person","fields":[{"name":"age","type":"int"}]}'
+
+# registries [TOPIC]: an empty one in each cluster's profile. The source gets an order with the id 1.
+registries()
+{
+	local side url
+
+	export XDG_CONFIG_HOME=$PWD/config
+	for side in "prod=$BROKER" "test=$OTHER"; do
+		url=$("$support_dir/schema-registry" start "${side%=*}" "${side#*=}" --topic "${1:-$T.schemas}")
+		pids+=("$(cat "${side%=*}/pid")")
+		"$KAVKA_BIN" profile add "${side%=*}" -b "${side#*=}" "schema.registry.url=$url"
+	done
+	create a "$T"
+	on prod producer "$T" --value-format avro --value-schema "$ORDER" <<<'{"cents":450}'
+}
+
+on() { timeout 120 "$KAVKA_BIN" "${@:2}" --profile "$1"; }
+
+copy() { on prod copy "$T" "$T-$1" --to-profile test "${@:2}"; }
+
+migrate() { on prod migrate --to test --topic "$@"; }
+
+register() { on test registry register "$1" <(echo "$2"); }
+
+@test "copy and migrate warn of an id that is another schema in the target's registry" {
+	local text="keep schema id 1, which is another schema"
+
+	registries
+	register people-value "$PERSON"
+	warns "the values of $T-whole $text" copy whole
+	is_silent copy whole
+	warns "the values of $T-single $text" copy single --rate 1000
+	warns "the values of $T-piped $text" copy piped --json --pipe cat
+	is_silent copy plain --max-messages 3
+	is_silent copy decoded --value-format auto --pipe cat
+	is_silent copy unchecked --no-registry
+	warns "the values of $T $text" migrate "$T" --dry-run
+	warns "the values of $T $text" migrate "$T"
+	warns "the values of $T $text" migrate "$T" --verify
+}
+
+@test "copy: the remedy of that warning works for each type of schema" {
+	local format file
+	local -A schemas=([avro]=$ORDER [json-schema]='{"type":"object"}'
+		[protobuf-json]='syntax = "proto3"; message Order { int32 cents = 1; }')
+
+	registries
+	register people-value "$PERSON"
+	for file in protobuf-json.proto json-schema.json avro.avsc; do
+		format=${file%.*}
+		set -- "$T-$format" --value-format "$format"
+		a topics create "$1" -p 1 --wait
+		on prod producer "$@" --value-schema "${schemas[$format]}" <<<'{"cents":450}'
+		warns "the values of $1" on prod copy "$1" "$1" --to-profile test
+		err_has "--value-format $format"
+		on prod registry show "$1-value" >"$file"
+		# So that the schema gets another id than in the source.
+		register "$format" "{\"type\":\"fixed\",\"name\":\"Gap\",\"size\":${#format}}"
+		on test registry register "$1-value" "$file"
+		on prod consumer "$@" --from-beginning --exit --json | on test producer "$@" --input json
+		[ "$(on test consumer "$@" --tail 1 --exit | jq .cents)" = 450 ]
+	done
+}
+
+@test "copy and migrate accept an equivalent schema, false ids and an unreachable registry" {
+	registries
+	register orders-value "$(jq '.doc = "An order."' <<<"$ORDER")"
+	printf '%s\n' 0000000001ffff 0000019000000000 | a producer "$T" --value-format hex
+	is_silent copy same
+	is_silent migrate "$T"
+	"$support_dir/schema-registry" stop test
+	run -0 copy down
+	out_has "cannot compare the schema ids"
+}
+
+@test "copy and migrate warn of a missing id, unless the registry's topic is migrated" {
+	registries _schemas
+	on prod producer "$T" -K: --key-format avro --key-schema '"long"' <<<7:7
+	warns "the keys of $T-keys keep schema id 2, which does not exist" copy keys --offset 4
+	warns "the values of $T keep schema id 1, which does not exist" migrate "$T" --dry-run
+	run -0 migrate "$T,_schemas" --dry-run
+	out_has "$T"
+	[[ $output != *"schema id"* ]]
+}
