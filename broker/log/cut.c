@@ -251,7 +251,7 @@ static int segment_has_expired(struct log *log, const struct retention *r, size_
 	int64_t end_offset = log_segment_end(log, index);
 	int rc;
 
-	if (end_offset > log->high_watermark)
+	if (end_offset > MIN(log->high_watermark, log->retention_end_offset))
 		return 0;
 	if (index + 1 == log->segment_count && s->size_bytes == 0)
 		return 0;
@@ -424,11 +424,13 @@ static int retention_delete(struct log *log, size_t count, struct err *err)
 	return 0;
 }
 
-int log_retain(struct log *log, unsigned *deleted_count, struct err *err)
+/* Continues the deletion below retention_end_offset. Each step lowers that bound to what it has
+ * found, so that records which are appended or expire between steps last until the next check. */
+static int retention_step(struct log *log, unsigned *deleted_count, struct err *err)
 {
 	bool awaits_copy = false;
 	size_t step = blocking_is_allowed() ? log->segment_count : RETENTION_STEP_SEGMENTS;
-	size_t count, expired_count, start_index, handled_count;
+	size_t count, count_max, expired_count, start_index, handled_count;
 	int rc = log_usable(log, err);
 
 	if (deleted_count)
@@ -440,11 +442,10 @@ int log_retain(struct log *log, unsigned *deleted_count, struct err *err)
 		log->retention_wait_ms = RETENTION_PAUSE_MS;
 	if (rc < 0 || log->cleaner || log->retention_wait_ms > 0)
 		return rc;
-	log->retained_ms = env_wall_ms(log_env(log));
 	start_index = (size_t)log_segment_index(log, log->start_offset);
 	/* The log start may run ahead of the deletion; the local start of a tiered log may not. */
-	rc = count_expired(log, step + (log->tiering == LOG_TIERING_ON ? 0 : start_index), &count,
-			   &awaits_copy);
+	count_max = step + (log->tiering == LOG_TIERING_ON ? 0 : start_index);
+	rc = count_expired(log, count_max, &count, &awaits_copy);
 	if (rc < 0)
 		return log_error(log, rc, err, "checking retention");
 	/* Only a closed segment is uploaded. */
@@ -452,6 +453,10 @@ int log_retain(struct log *log, unsigned *deleted_count, struct err *err)
 		return E_OFFLINE;
 	if (count == 0)
 		return 0;
+	if (count < count_max)
+		log->retention_end_offset = log_segment_end(log, count - 1);
+	else /* later segments have not been examined yet */
+		log->retention_end_offset = MIN(log->retention_end_offset, log->high_watermark);
 	if (count == log->segment_count) {
 		rc = roll_for_deletion(log, err);
 		if (log_is_shortage(rc) && count > 1) /* the others make room for that */
@@ -475,6 +480,21 @@ int log_retain(struct log *log, unsigned *deleted_count, struct err *err)
 	if (rc == 0 && deleted_count)
 		*deleted_count = (unsigned)count;
 	return rc;
+}
+
+int log_retain(struct log *log, unsigned *deleted_count, struct err *err)
+{
+	log->retained_ms = env_wall_ms(log_env(log));
+	log->retention_end_offset = INT64_MAX;
+	return retention_step(log, deleted_count, err);
+}
+
+int log_retain_copied(struct log *log, struct err *err)
+{
+	int64_t pending_end_offset = log->retention_wait_ms > 0 ? log->retention_end_offset : 0;
+
+	log->retention_end_offset = MAX(pending_end_offset, log_copied_end_offset(log));
+	return retention_step(log, NULL, err);
 }
 
 /* ---- Later ----------------------------------------------------------------------------------- */
@@ -560,6 +580,7 @@ int64_t log_tick(struct log *log)
 {
 	const struct log_pool_options *o = &log->pool->options;
 	int64_t now_ms = env_wall_ms(log_env(log)), wait_ms, left;
+	int rc = 0;
 
 	if (log->is_offline)
 		return TICK_MS_MAX;
@@ -575,7 +596,11 @@ int64_t log_tick(struct log *log)
 		log->retained_ms = 0; /* deleted records give up their space at once */
 	left = interval_left(&log->retained_ms, o->retention_check_interval_ms, now_ms);
 	wait_ms = MIN(wait_ms, left ? left : o->retention_check_interval_ms);
-	if ((left == 0 || log->retention_wait_ms > 0) && log_retain(log, NULL, NULL) == E_OFFLINE)
+	if (left == 0)
+		rc = log_retain(log, NULL, NULL);
+	else if (log->retention_wait_ms > 0)
+		rc = retention_step(log, NULL, NULL);
+	if (rc == E_OFFLINE)
 		return TICK_MS_MAX;
 	if (log->retention_wait_ms > 0)
 		wait_ms = MIN(wait_ms, (int64_t)log->retention_wait_ms);

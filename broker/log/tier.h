@@ -21,6 +21,9 @@ enum log_tiering log_get_tiering(const struct log *log);
  * at least the local start, and truncation lowers it. */
 int64_t log_copied_end_offset(const struct log *log);
 void log_set_copied_end_offset(struct log *log, int64_t offset);
+/* As log_retain(), for the segments that have a copy. Rolling an expired active segment for its
+ * upload is left to the periodic check. */
+MUST_USE int log_retain_copied(struct log *log, struct err *err);
 
 /* Ascending; borrowed until the log changes. The first one begins at the log start. */
 const struct epoch_entry *log_epochs(const struct log *log, size_t *count);

@@ -114,7 +114,7 @@ void partition_set_copied(struct partition *p, int64_t end_offset)
 
 	log_set_copied_end_offset(p->log, end_offset);
 	replica_set_enter(p->set);
-	partition_changed(p, log_retain(p->log, NULL, &err), &err);
+	partition_changed(p, log_retain_copied(p->log, &err), &err);
 }
 
 void partition_note_damaged_segment(struct partition *p, int64_t base_offset)

@@ -424,6 +424,40 @@ static void test_retention_deletes_in_steps(void **state)
 	assert_int_equal(size_of_file(f, "00000000000000000109.log.deleted"), -1);
 }
 
+/* Appends expired records while retention deletes a backlog of that many more segments. */
+static void check_retention_spares_later_records(struct fixture *f, int segment_count)
+{
+	int64_t end_offset;
+
+	for (int i = 0; i < segment_count; i++) {
+		append_ok(f, (struct batch_spec){0});
+		assert_int_equal(log_roll(f->log, NULL), 0);
+	}
+	end_offset = log_end_offset(f->log);
+	(void)log_set_high_watermark(f->log, end_offset);
+	assert_int_equal(log_retain(f->log, NULL, NULL), 0);
+	for (int i = 0; i < 30; i++) {
+		append_ok(f, (struct batch_spec){0});
+		(void)log_set_high_watermark(f->log, log_end_offset(f->log));
+		run_works(f);
+		f->now_ms += 250;
+		(void)log_tick(f->log);
+	}
+	assert_int_equal(log_start_offset(f->log), end_offset);
+	assert_int_equal(log_segment_count(f->log), 1);
+}
+
+static void test_a_resumed_retention_spares_later_records(void **state)
+{
+	struct fixture *f = *state;
+
+	f->ops.mono_us = fixture_mono_us;
+	f->config.retention_bytes = 0;
+	log_configure(f->log, &f->config);
+	check_retention_spares_later_records(f, 0);
+	check_retention_spares_later_records(f, 100);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -446,6 +480,7 @@ int main(void)
 		TEST(test_flush_messages_does_not_starve_background_syncs),
 		TEST(test_a_hung_disk_holds_up_no_other),
 		TEST(test_retention_deletes_in_steps),
+		TEST(test_a_resumed_retention_spares_later_records),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -43,7 +43,7 @@ static int teardown(void **state)
 static void copy_until(struct fixture *f, int64_t offset)
 {
 	log_set_copied_end_offset(f->log, offset);
-	assert_int_equal(log_retain(f->log, NULL, NULL), 0);
+	assert_int_equal(log_retain_copied(f->log, NULL), 0);
 }
 
 static void assert_starts(const struct fixture *f, int64_t start, int64_t local_start)
@@ -77,6 +77,20 @@ static void test_retention_deletes_only_what_has_a_copy(void **state)
 	assert_starts(f, 0, 10);
 	assert_int_equal(log_epoch_at(f->log, 0), 1);
 	assert_int_equal(log_backlog(f->log).closed_count, 2);
+}
+
+static void test_an_upload_does_not_roll_the_active_segment(void **state)
+{
+	struct fixture *f = *state;
+	struct log_append_info info;
+
+	assert_int_equal(append_as(f, &(struct batch_spec){0}, 3, LOG_ORIGIN_CLIENT, &info), 0);
+	(void)log_set_high_watermark(f->log, log_end_offset(f->log));
+	copy_until(f, 30);
+	assert_starts(f, 0, 30);
+	assert_int_equal(log_backlog(f->log).closed_count, 0);
+	assert_int_equal(log_retain(f->log, NULL, NULL), 0);
+	assert_int_equal(log_backlog(f->log).closed_count, 1);
 }
 
 static void test_the_log_start_survives_a_crash_without_a_checkpoint(void **state)
@@ -283,6 +297,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_retention_deletes_only_what_has_a_copy),
+		TEST(test_an_upload_does_not_roll_the_active_segment),
 		TEST(test_the_log_start_survives_a_crash_without_a_checkpoint),
 		TEST(test_the_log_start_survives_the_loss_of_the_epochs),
 		TEST(test_the_checkpoint_of_an_earlier_topic_does_not_raise_the_log_start),
