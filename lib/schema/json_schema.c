@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/hex.h"
+#include "base/java_regex.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "json/load.h"
@@ -16,6 +17,11 @@ struct node {
 	struct node *next; /* in `pending` */
 };
 
+struct compiled_pattern {
+	struct map_node link; /* its key borrows the schema's JSON */
+	pcre2_code *code;     /* NULL: invalid */
+};
+
 struct json_schema {
 	struct arena arena;
 	json_t *owned;     /* array */
@@ -24,6 +30,10 @@ struct json_schema {
 	struct node *pending;
 	const struct shape *root;
 	json_t *document; /* of `root` */
+
+	/* caches, which json_schema_search() also changes in a const schema */
+	struct map *patterns;
+	pcre2_match_data *match;
 };
 
 /* Each type with the keywords that imply it where "type" is absent. */
@@ -50,6 +60,9 @@ struct json_schema *json_schema_new(void)
 
 	arena_init(&s->arena);
 	map_init(&s->nodes);
+	s->patterns = arena_alloc(&s->arena, sizeof(*s->patterns));
+	map_init(s->patterns);
+	s->match = pcre2_match_data_create(1, NULL);
 	s->owned = json_array();
 	s->resources = json_object();
 	return s;
@@ -57,13 +70,47 @@ struct json_schema *json_schema_new(void)
 
 void json_schema_free(struct json_schema *s)
 {
+	struct compiled_pattern *pattern;
+
 	if (!s)
 		return;
+	MAP_FOREACH (s->patterns, pattern, struct compiled_pattern, link) {
+		pcre2_code_free(pattern->code);
+		free(pattern);
+	}
+	map_fini(s->patterns);
+	pcre2_match_data_free(s->match);
 	json_decref(s->resources);
 	json_decref(s->owned);
 	map_fini(&s->nodes);
 	arena_fini(&s->arena);
 	free(s);
+}
+
+static const pcre2_code *pattern_compile(struct map *patterns, struct str regex)
+{
+	struct map_node *known = map_get(patterns, regex.data, regex.len);
+	struct compiled_pattern *pattern;
+
+	if (known)
+		return CONTAINER_OF(known, struct compiled_pattern, link)->code;
+	pattern = xcalloc(1, sizeof(*pattern));
+	pattern->code = java_regex_new(regex, NULL);
+	map_put(patterns, &pattern->link, regex.data, regex.len);
+	return pattern->code;
+}
+
+int json_schema_search(const struct json_schema *s, const char *regex, struct str text)
+{
+	const pcre2_code *code = pattern_compile(s->patterns, str_of(regex));
+	int rc;
+
+	if (!code)
+		return E_INVALID;
+	rc = pcre2_match(code, (PCRE2_SPTR)text.data, text.len, 0, 0, s->match, NULL);
+	if (rc == PCRE2_ERROR_NOMATCH)
+		return 0;
+	return rc < 0 ? E_TOO_LARGE : 1;
 }
 
 const struct shape *json_schema_root(const struct json_schema *s)

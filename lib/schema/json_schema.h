@@ -7,6 +7,7 @@
 #define KAVKA_SCHEMA_JSON_SCHEMA_H
 
 #include "base/arena.h"
+#include "base/buf.h"
 #include "base/err.h"
 
 #include <jansson.h>
@@ -48,5 +49,9 @@ json_t *json_schema_resource(json_t *subschema, json_t *enclosing);
  * with that of the target. `arena` is for scratch space. */
 json_t *json_schema_follow(const struct json_schema *s, struct arena *arena, json_t *subschema,
 			   json_t **resource);
+/* Searches the text for one of the schema's regular expressions, which is compiled on first use, so
+ * calls must not be concurrent. 1 if it is found, 0 if not, E_INVALID if it does not compile, and
+ * E_TOO_LARGE if the match reaches one of PCRE2's limits. */
+int json_schema_search(const struct json_schema *s, const char *regex, struct str text);
 
 #endif

@@ -2,7 +2,6 @@
  * only tried, as those of "anyOf", are checked without an `err`. */
 #include "schema/json_validate.h"
 
-#include "base/java_regex.h"
 #include "base/mem.h"
 
 #include <float.h>
@@ -130,30 +129,12 @@ static int check_number(const json_t *schema, double number, struct err *err)
 	return check_range(schema, "minimum", "maximum", number, err);
 }
 
-/* 1 if it is found anywhere in the text, 0 if not, E_INVALID if it does not compile, E_TOO_LARGE
- * if the match reaches one of PCRE2's limits. */
-static int pattern_find(const char *pattern, struct str text)
-{
-	pcre2_code *code = java_regex_new(str_of(pattern), NULL);
-	pcre2_match_data *match;
-	int rc;
-
-	if (!code)
-		return E_INVALID;
-	match = pcre2_match_data_create(1, NULL);
-	rc = pcre2_match(code, (PCRE2_SPTR)text.data, text.len, 0, 0, match, NULL);
-	pcre2_match_data_free(match);
-	pcre2_code_free(code);
-	if (rc == PCRE2_ERROR_NOMATCH)
-		return 0;
-	return rc < 0 ? E_TOO_LARGE : 1;
-}
-
-static int check_string(const json_t *schema, const json_t *value, struct err *err)
+static int check_string(const struct validator *v, const json_t *schema, const json_t *value,
+			struct err *err)
 {
 	const char *pattern = json_string_value(json_object_get(schema, "pattern"));
 	struct str text = {json_string_value(value), json_string_length(value)};
-	int found = pattern ? pattern_find(pattern, text) : 1;
+	int found = pattern ? json_schema_search(v->schema, pattern, text) : 1;
 	size_t char_count = 0;
 
 	if (found == E_TOO_LARGE)
@@ -282,7 +263,7 @@ static int check_property(struct validator *v, const json_t *schema, const char 
 		rc = check(v, declared, value, err);
 	for (void *at = json_object_iter(patterns); at && rc == 0;
 	     at = json_object_iter_next(patterns, at)) {
-		int found = pattern_find(json_object_iter_key(at), str_of(name));
+		int found = json_schema_search(v->schema, json_object_iter_key(at), str_of(name));
 
 		is_additional &= found == 0;
 		if (found == E_TOO_LARGE)
@@ -366,7 +347,7 @@ static int check_keywords(struct validator *v, const json_t *schema, json_t *val
 	if (json_is_number(value))
 		rc = check_number(schema, json_number_value(value), err);
 	else if (json_is_string(value))
-		rc = check_string(schema, value, err);
+		rc = check_string(v, schema, value, err);
 	else if (json_is_array(value))
 		rc = check_array(v, schema, value, err);
 	else if (json_is_object(value))

@@ -296,11 +296,20 @@ bool serde_has_subject(struct serde *s, enum serde_part part, struct str topic)
 /* Rounding a float or double is the only loss that the writers do not always refuse. */
 enum rounding { ROUNDING_ALLOWED, ROUNDING_REFUSED };
 
+/* Validation costs several times as much as producing. For a mere warning, it covers the first
+ * bytes of the input, and one in CHECKED_SHARE of the rest. */
+#define CHECKED_FIRST_BYTES (256 << 10)
+#define CHECKED_SHARE 100
+
 /* `schema` may be NULL. */
 static void part_report_violation(struct part *p, const struct json_schema *schema, struct str text)
 {
 	if (!schema || !p->warns_of_violation)
 		return;
+	p->seen_bytes += text.len;
+	if (p->checked_bytes > CHECKED_FIRST_BYTES + p->seen_bytes / CHECKED_SHARE)
+		return;
+	p->checked_bytes += text.len;
 
 	struct err why = {0};
 	int rc = json_validate(schema, text, &why);

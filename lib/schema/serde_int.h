@@ -56,6 +56,7 @@ struct part {
 	struct map origins;        /* of struct found_origin, by "TOPIC FINGERPRINT" */
 	bool has_reported_error, has_reported_origin, has_reported_rounding;
 	bool warns_of_violation; /* of a JSON Schema; until it has done so, or cannot check */
+	uint64_t seen_bytes, checked_bytes; /* of the input, for that warning */
 	struct last_frame last_frame;
 	/* of the last call */
 	const struct str *fields; /* NULL: all */

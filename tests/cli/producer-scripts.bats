@@ -158,6 +158,18 @@ produce() { kavka producer "$T" "$@"; }
 	done
 }
 
+@test "producer: samples a long input for violations, unless it validates" {
+	set -- produce --quiet --no-registry --value-format json-schema \
+		--value-schema '{"pattern":"^[0-9]+$"}'
+	seq -f '"%098g"' 5000 >valid
+	run -0 "$@" < <(cat valid; seq -f '"x%097g"' 200)
+	out_has --validate
+	run -0 "$@" < <(cat valid; echo '"x"')
+	out ''
+	run ! "$@" --validate < <(cat valid; echo '"x"')
+	out_has 'does not satisfy "pattern"'
+}
+
 @test "producer: warns of a placeholder for a decimal" {
 	local value
 
