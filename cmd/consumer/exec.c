@@ -39,7 +39,7 @@ struct exec {
 	struct exec_letters letters;
 	bool is_formatted;
 	bool has_committed_starts; /* of the current assignment */
-	bool has_noted_key;
+	bool has_noted_key, has_warned_of_null;
 
 	/* of one record */
 	struct arena arena;
@@ -282,6 +282,13 @@ int exec_prepare(struct exec *x, const struct record_view *results, int count, s
 
 	arena_reset(&x->arena);
 	arena_reset(&f->scratch);
+	if (!x->has_warned_of_null && selector_results_are_null(results, count)) {
+		output_warn(x->k->run,
+			    "--jq yields null for %.*s-%d@%" PRId64 ", and --exec runs for such "
+			    "records too; '(EXPRESSION) // false' skips them",
+			    STR(results->topic), results->partition, results->record->offset);
+		x->has_warned_of_null = true;
+	}
 
 	int rc = exec_prepare_key(x, results, err);
 

@@ -181,7 +181,7 @@ static int search_record(struct search *s, const struct record_view *v, struct e
 	int rc = selector_run(s->options->decoding.selector, v, &results, err);
 
 	if (rc >= 0)
-		return rc > 0;
+		return rc > 0 && !selector_results_are_null(results, rc);
 	if (s->options->skips_errors && !serde_is_outage(rc) && rc != E_INTERRUPTED &&
 	    rc != E_CLOSED)
 		return 0;

@@ -199,3 +199,11 @@ int selector_run(struct selector *s, const struct record_view *view,
 		rc = selector_grep(s, s->value, SERDE_VALUE, view, err);
 	return rc > 0 && s->jq ? jq_program_run(s->jq, view, results, err) : rc;
 }
+
+bool selector_results_are_null(const struct record_view *results, int count)
+{
+	for (int i = 0; i < count; i++)
+		if (results[i].value_form == VALUE_STORED || results[i].record->value.data)
+			return false;
+	return count > 0;
+}

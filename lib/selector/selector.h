@@ -44,6 +44,10 @@ void selector_free(struct selector *s); /* NULL is fine */
 MUST_USE int selector_run(struct selector *s, const struct record_view *view,
 			  const struct record_view **results, struct err *err);
 
+/* Whether there are results, and --jq has replaced the value with null in all of them. That is
+ * usually a condition on a missing field. A value that is itself null is never replaced. */
+bool selector_results_are_null(const struct record_view *results, int count);
+
 /* Applies only the conditions on the key: 1, 0, or an error as above. `s` may be NULL. */
 MUST_USE int selector_match_key(struct selector *s, const struct record_view *view,
 				struct err *err);

@@ -75,6 +75,17 @@ is_gone() { [[ "$(ps -o stat= -p "$(<"$1")")" != [RSD]* ]]; }
 	out ""
 }
 
+@test "consumer --exec: warns once that it runs for null results of --jq" {
+	printf '%s\n' '{}' '{}' '{"paid":true}' | kavka producer "$T" -p 0
+	set -- kavka consumer "$T" --from-beginning --exit --quiet --exec 'printf x' --jq
+	run -0 --separate-stderr "$@" .paid
+	out xxx
+	err_has "--jq yields null for $T-0@0"
+	[ "${#stderr_lines[@]}" = 1 ]
+	run -0 "$@" '(.paid) // false'
+	out x
+}
+
 @test "exec: variables tell null from empty, and no record's text is evaluated" {
 	kavka producer "$T" --input json -p 1 <<'END'
 {"key":"$(touch x); `touch x`","value":"$(touch x)","timestamp":7}

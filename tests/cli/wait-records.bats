@@ -75,3 +75,19 @@ records() { kavka wait --topic "$T" --records "$@"; }
 	run -2 kavka wait --topic "$T" --grep x
 	run -5 records 1 --once
 }
+
+@test "wait --records: a null result matches only a null value" {
+	local paid
+
+	create
+	printf '%s\n' '{"id":1}' '{"paid":false}' '{"paid":null}' | kavka producer "$T"
+	# The second form is evaluated by libjq.
+	for paid in .paid '[.paid][0]'; do
+		run -1 records 1 --once --jq "$paid"
+	done
+	records 1 --once --jq '.paid, .id'
+	printf '{"key":"k","value":%s}\n' null '"null"' | kavka producer "$T" --input json
+	for paid in .paid '[.paid][0]' nulls; do
+		records 2 --once --jq "$paid"
+	done
+}
