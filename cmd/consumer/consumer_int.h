@@ -178,6 +178,10 @@ struct consuming {
 	bool has_record_failed; /* a record that could not be processed ended the run */
 	/* Manual assignment: the partition count of each of args->topics. NULL otherwise. */
 	int32_t *part_counts;
+	/* Missing when the run began: these of args->topics, or any match of --include. */
+	struct str *awaited_topics;
+	size_t awaited_count;
+	bool awaits_match;
 	struct client_watcher watcher; /* of metadata, from taking_begin() on */
 };
 

@@ -664,6 +664,7 @@ int consuming_run(struct consuming *k)
 	struct consumer_options options = {.assigned = taking_assigned,
 					   .revoked = taking_revoked,
 					   .uncommitted = taking_uncommitted,
+					   .is_topic_new = taking_is_topic_new,
 					   .at_end = taking_at_end,
 					   .before_wait = consuming_waits,
 					   .undone = is_share ? NULL : consuming_undone,

@@ -121,6 +121,7 @@ static int topic_check(struct consuming *k, struct str topic, int16_t error, str
 		return 0;
 	if (range_has_end(&k->range))
 		return err_set(err, E_NOT_FOUND, "topic %.*s does not exist", STR(topic));
+	k->awaited_topics[k->awaited_count++] = topic;
 	if (client_config_bool(k->connection.config, CC_ALLOW_AUTO_CREATE_TOPICS))
 		output_note(k->run,
 			    "topic %.*s does not exist; asking the broker to create it "
@@ -135,6 +136,9 @@ static int topics_check(struct consuming *k, struct err *err)
 	int rc = admin_metadata(k->connection.client, k->args->topics, k->args->topic_count,
 				&k->run->arena, &r, err);
 
+	if (rc < 0)
+		return rc;
+	k->awaited_topics = arena_array(&k->run->arena, r->topics_count, sizeof(struct str));
 	for (int32_t i = 0; rc == 0 && i < r->topics_count; i++)
 		rc = topic_check(k, r->topics[i].name, r->topics[i].error_code, err);
 	return rc;
@@ -287,9 +291,10 @@ static int taking_pattern(struct consuming *k, struct err *err)
 	if (!k->args->policy->checks_topics && !k->plan.assigns)
 		return consumer_subscribe_pattern(k->consumer, pattern, err);
 	rc = consumer_find_topics(k->consumer, pattern, &topics, &count, err);
-	if (rc == 0 && count == 0 && (range_has_end(&k->range) || k->plan.assigns))
+	k->awaits_match = rc == 0 && count == 0;
+	if (k->awaits_match && (range_has_end(&k->range) || k->plan.assigns))
 		rc = err_set(err, E_NOT_FOUND, "no topic matches '%s' (" PATTERN_HINT ")", pattern);
-	else if (rc == 0 && count == 0)
+	else if (k->awaits_match)
 		output_note(k->run, "no topic matches '%s' (" PATTERN_HINT "); waiting", pattern);
 	if (rc == 0)
 		rc = k->plan.assigns ? taking_topics(k, topics, count, err)
@@ -508,6 +513,18 @@ void taking_uncommitted(void *ctx, const struct position *parts, size_t count)
 			    "the group has no committed offset in %.*s: starting at the end "
 			    "(a new group reads older records with --from-beginning)",
 			    STR(parts->topic));
+}
+
+bool taking_is_topic_new(void *ctx, struct str topic)
+{
+	const struct consuming *k = ctx;
+
+	if (k->plan.from.kind == PLACE_END)
+		return false;
+	for (size_t i = 0; i < k->awaited_count; i++)
+		if (str_eq(k->awaited_topics[i], topic))
+			return true;
+	return k->awaits_match;
 }
 
 void taking_at_end(void *ctx, struct str topic, int32_t partition, int64_t offset)

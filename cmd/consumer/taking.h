@@ -18,6 +18,7 @@ void taking_fini(struct consuming *k);
 void taking_assigned(void *ctx, const struct position *parts, size_t count);
 void taking_revoked(void *ctx, const struct position *parts, size_t count);
 void taking_uncommitted(void *ctx, const struct position *parts, size_t count);
+bool taking_is_topic_new(void *ctx, struct str topic);
 void taking_at_end(void *ctx, struct str topic, int32_t partition, int64_t offset);
 
 /* For --follow: continues without an end, at the offsets where the range ended. */

@@ -189,3 +189,36 @@ selects()
 	consume -q --tail 1 --format '\65\007\009\x1f'
 	err ""
 }
+
+@test "consumer: reads a topic that it has waited for from the beginning, unless told otherwise" {
+	local topic=$T.late name pids=()
+	local -A options=(
+		[plain]="$topic" [partition]="$topic -p 0" [pattern]="--include $topic.*"
+		[group]="$topic -G $T" [end]="$topic --offset end"
+		[latest]="$topic --command-property auto.offset.reset=latest")
+
+	all_have_read()
+	{
+		kavka producer "$topic" --value later
+		for name in "${!options[@]}"; do [ -s "$name" ] || return; done
+	}
+
+	for name in "${!options[@]}"; do
+		# shellcheck disable=SC2086 # several options
+		"$KAVKA_BIN" consumer ${options[$name]} -b "$BROKER" -c 1 --timeout-ms 100000 \
+			--command-property allow.auto.create.topics=false \
+			--command-property metadata.max.age.ms=200 >"$name" 2>"$name.err" 3>&- &
+		pids+=($!)
+	done
+	for name in "${!options[@]}"; do
+		wait_for 60 grep -qF "$topic" "$name.err"
+	done
+	kill -STOP "${pids[@]}"
+	kavka topics create "$topic" --partitions 1 --wait --quiet
+	kavka producer "$topic" --value first
+	kill -CONT "${pids[@]}"
+	wait_for 60 all_have_read
+	wait "${pids[@]}"
+	[ "$(sort -u plain partition pattern group)" = first ]
+	[ "$(sort -u end latest)" = later ]
+}

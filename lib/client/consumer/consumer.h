@@ -116,6 +116,9 @@ struct consumer_options {
 	/* auto.offset.reset is not set, and the group has no offsets for these partitions of one
 	 * topic. All have the same `offset`, where they start: OFFSET_BEGINNING or OFFSET_END. */
 	void (*uncommitted)(void *ctx, const struct position *partitions, size_t count);
+	/* Whether the topic was created after the consumer. Unless auto.offset.reset is set, its
+	 * partitions then start at the beginning if they have no committed offset. May be NULL. */
+	bool (*is_topic_new)(void *ctx, struct str topic);
 	/* A partition was fetched to its end (high watermark, or last stable offset). Once each
 	 * time it is reached. */
 	void (*at_end)(void *ctx, struct str topic, int32_t partition, int64_t offset);

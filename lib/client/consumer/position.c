@@ -134,6 +134,12 @@ static void part_begin(struct kpart *part, int64_t offset)
 	part->not_before_ms = 0;
 }
 
+static bool part_is_of_new_topic(const struct consumer *k, const struct kpart *part)
+{
+	return k->settings.resumes_at_oldest && k->options.is_topic_new &&
+	       k->options.is_topic_new(k->options.ctx, part->topic);
+}
+
 void position_reset(struct consumer *k, struct kpart *part)
 {
 	struct err err = {0};
@@ -154,7 +160,7 @@ void position_reset(struct consumer *k, struct kpart *part)
 	part->state = PART_RESET;
 	if (k->settings.reset == RESET_BY_DURATION)
 		part->reset_timestamp = MAX(clock_wall_ms() - k->settings.reset_duration_ms, 0);
-	else if (k->settings.reset == RESET_EARLIEST)
+	else if (k->settings.reset == RESET_EARLIEST || part_is_of_new_topic(k, part))
 		part->reset_timestamp = OFFSET_BEGINNING;
 	else
 		part->reset_timestamp = OFFSET_END;
@@ -429,7 +435,7 @@ static void committed_topic(struct offset_call *oc, const struct topic_positions
 			part->position_epoch = part->fetched_epoch = p->leader_epoch;
 		} else {
 			position_reset(k, part);
-			if (!committed_needs_topic(k))
+			if (!committed_needs_topic(k) || part_is_of_new_topic(k, part))
 				continue;
 			part->reset_timestamp = start;
 			uncommitted[count] = *p;
