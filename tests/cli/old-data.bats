@@ -292,6 +292,54 @@ lab()
 	[ "$(lab grade homework.txt --json | jq -r .status | xargs)" = "complete incomplete" ]
 }
 
+unpack_0_7_0()
+{
+	rm -r broker
+	tar -xf "$BATS_TEST_DIRNAME/old-data/0.7.0.tar.xz" "$@"
+}
+
+@test "old data: deleted records stay deleted after a crash" {
+	unpack_0_7_0 broker
+	start_old
+	records_are t "4 5"
+}
+
+@test "old data: an only voter does not start without its metadata" {
+	unpack_0_7_0 broker
+	rm broker/data/__cluster_metadata-0/*
+	run ! start_old
+	out_has "has lost its segments"
+}
+
+@test "old data: a short log yields to the replica that has the records" {
+	unpack_0_7_0 --strip-components 1 short
+	zookeeper_configure
+	node_start zookeeper 1 2
+	wait_for 120 isr_is 1 2
+	records_are t "1 2 3"
+}
+
+@test "old data: a backup with a deleted group and a SCRAM user" {
+	"$KAVKA_BIN" help restore >/dev/null 2>&1 || skip "a build without the extras"
+	unpack_0_7_0 backup
+	start_old
+	run -0 old restore backup
+	out_has "the target lacks 1 SCRAM user (alice)"
+	records_are t "1 2 3 4 5"
+	run -5 old groups describe billing
+	old restore backup --offsets-only --group billing
+	[ "$(old consumer t --group billing -e -q | xargs)" = "3 4 5" ]
+}
+
+@test "old data: a class keeps its final grades" {
+	"$KAVKA_BIN" help lab >/dev/null 2>&1 || skip "a build without the extras"
+	lab up 1 --port 0 --students 2
+	unpack_0_7_0 --strip-components 1 class
+	XDG_STATE_HOME=$PWD/state XDG_CONFIG_HOME=$PWD/config \
+		"$KAVKA_BIN" topics create student02.orders --wait
+	[ "$(lab grade homework.txt --json | jq -r .status | xargs)" = "complete incomplete" ]
+}
+
 # Segments that are older than Kafka 0.11 are sent as they are.
 @test "old data: message sets of versions 0 and 1, in every compression" {
 	local dir=$BATS_TEST_TMPDIR/broker i

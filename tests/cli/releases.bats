@@ -44,3 +44,7 @@ replay()
 @test "releases: the command lines that aac56ff3 added" {
 	replay aac56ff3
 }
+
+@test "releases: the command lines that 4721a953 added" {
+	replay 4721a953
+}

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The nodes of 0.5.0.tar.xz and 0.6.0.tar.xz, for their scripts and tests. Each has a directory
+# The nodes of 0.5.0.tar.xz to 0.7.0.tar.xz, for their scripts and tests. Each has a directory
 # of its name below the current one.
 
 # zookeeper_configure: a ZooKeeper stand-in, and the brokers 1 and 2. Sets BROKER.
