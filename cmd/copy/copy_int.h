@@ -8,6 +8,7 @@
  *	targets.c	the configs of new target topics, and checks of existing ones
  *	checkpoint.c	the committed offsets: reading, validating and writing them
  *	history.c	source logs that were rolled back
+ *	emptied.c	targets whose records were deleted
  *	outcome.c	topics that fail or stay incomplete while the others go on
  *	harms.c		counting the records that a successful copy loses or alters
  *	origin.c	routing dead letters to the topics that their headers name
@@ -360,6 +361,10 @@ MUST_USE int checkpoint_write(struct copying *c, struct err *err);
 enum commit_outcome { COMMIT_DONE, COMMIT_FAILED, COMMIT_UNKNOWN };
 /* Nothing is dirty afterwards. */
 void checkpoint_finish(struct copying *c, enum commit_outcome outcome);
+
+/* emptied.c: `at` is the committed offset at which the partition resumes. */
+MUST_USE int emptied_check(struct copying *c, const struct copy_part *part,
+			   const struct position *at, struct err *err);
 
 /* harms.c */
 /* Whether an earlier run of this copy has written to the topic's target. */
