@@ -1,5 +1,6 @@
 /* consumer: records of topics become lines of standard output (kafka-console-consumer). */
 #include "cmd/cli/records/console_props.h"
+#include "cmd/cli/records/keep_progress.h"
 #include "cmd/cli/records/notice.h"
 #include "cmd/consumer/consumer_int.h"
 #include "cmd/consumer/legible.h"
@@ -84,6 +85,10 @@ static const struct opt consumer_opts[] = {
 	{"dead-letter", OPT_STRING, AT(dead_letter), .arg = "topic", .flags = OPT_OWN,
 	 .needs = "exec", .complete = COMPLETE_TOPIC,
 	 .help = "Write a record that cannot be processed to this topic, and continue."},
+	{"keep-progress", OPT_STRING, AT(keep_progress), .arg = "duration", .flags = OPT_OWN,
+	 .needs = "exec", .value = KEEP_PROGRESS_DEFAULT,
+	 .help = "Keep the group's offsets for this long after the run; 0 leaves their expiry to "
+		 "the broker."},
 	{"verbose", OPT_FLAG, AT(is_verbose), .brief = 'v', .flags = OPT_OWN,
 	 .help = "First print the start, end, isolation level and group, and whether offsets are "
 		 "committed."},
@@ -131,7 +136,7 @@ static const struct opt_group consumer_opt_groups[] = {
 	 "exact-times " SELECTION_OPT_NAMES
 	 " group no-commit assign include timeout-ms isolation-level skip-message-on-error"
 	 " verbose"},
-	{"A command for each record", "exec retries dead-letter"},
+	{"A command for each record", "exec retries dead-letter keep-progress"},
 	{"Keys and order", "latest sort partitioner max-memory"},
 	{"Record formatting", "json format pretty output null truncate"},
 	{"CSV output", CSV_OUTPUT_OPT_NAMES},

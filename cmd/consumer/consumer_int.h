@@ -32,7 +32,7 @@ struct consumer_args {
 	struct opt_list topic_names, offsets;
 	bool from_beginning, exit_at_end, follows, is_latest, skips_generated_group;
 	bool skips_commits, is_verbose, exact_times;
-	const char *exec, *dead_letter;
+	const char *exec, *dead_letter, *keep_progress;
 	int64_t retries;
 	const char *since, *until, *sort, *max_memory, *partitioner_name;
 	int64_t tail, max_messages, timeout_ms, truncate_bytes;
@@ -56,6 +56,7 @@ struct consumer_args {
 	size_t partition_count; /* 0: all */
 	enum key_partitioner partitioner;
 	int64_t memory_bytes_max;
+	int64_t keep_progress_ms;
 	bool is_tail;
 	bool is_share;          /* share-consumer */
 	const char *confluent_format; /* NULL: the formatter is not one of Confluent's */

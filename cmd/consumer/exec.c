@@ -1,11 +1,13 @@
 #include "cmd/consumer/exec.h"
 #include "cmd/cli/process/no_exec.h"
+#include "cmd/cli/records/keep_progress.h"
 #include "cmd/consumer/exec_letters.h"
 #include "cmd/consumer/exec_shell.h"
 #include "cmd/consumer/taking.h"
 
 #include "base/java_regex.h"
 #include "base/mem.h"
+#include "client/consumer/retention.h"
 #include "output/print.h"
 #include "wire/topic_name.h"
 
@@ -63,7 +65,7 @@ static bool args_consume(const struct consumer_args *args, struct str topic)
 	return is_consumed;
 }
 
-int exec_check(const struct run *run, const struct consumer_args *args, struct err *err)
+int exec_check(const struct run *run, struct consumer_args *args, struct err *err)
 {
 	struct str output = str_of(args->output.format);
 
@@ -83,6 +85,8 @@ int exec_check(const struct run *run, const struct consumer_args *args, struct e
 	if (str_is(output, "csv") || str_is(output, "table"))
 		return err_set(err, E_USAGE, "--exec cannot be combined with --output %s",
 			       args->output.format);
+	if (keep_progress_parse(args->keep_progress, &args->keep_progress_ms, err) < 0)
+		return E_USAGE;
 	if (!args->dead_letter)
 		return 0;
 	if (!topic_name_is_valid(str_of(args->dead_letter)))
@@ -236,6 +240,9 @@ int exec_open(struct consuming *k, struct err *err)
 	x->is_formatted = opt_given_count(k->run, FORMAT_OPT_NAMES) > 0;
 	arena_init(&x->arena);
 	out_init(&x->formatted, SIZE_MAX / 2);
+	keep_progress_check(k->run, k->connection.config, k->plan.commits && !k->plan.assigns);
+	if (k->plan.commits)
+		consumer_set_retention(k->consumer, k->args->keep_progress_ms);
 
 	int rc = exec_shell_open(&x->shell, k->connection.client, err);
 

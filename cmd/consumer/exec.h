@@ -11,7 +11,7 @@
 #include "cmd/consumer/consumer_int.h"
 
 /* The rules between options. 0 or E_USAGE. */
-MUST_USE int exec_check(const struct run *run, const struct consumer_args *args, struct err *err);
+MUST_USE int exec_check(const struct run *run, struct consumer_args *args, struct err *err);
 MUST_USE int exec_configure(struct client_config *config, const struct consumer_plan *plan,
 			    struct err *err);
 /* The context of the options is the struct consuming. */

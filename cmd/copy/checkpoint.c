@@ -32,6 +32,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin/admin.h"
+#include "client/consumer/retention.h"
 #include "client/offsets.h"
 #include "transfer/continuity.h"
 #include "transfer/transfer.h"
@@ -273,6 +274,17 @@ static struct position *kept_fetch(const struct copying *c, const struct positio
 	return at;
 }
 
+/* Parses and removes the fields that precede the stamp of a fetched offset. */
+static void part_decode(struct copy_part *part, struct position *at)
+{
+	const struct copy_topic *t = part->topic;
+
+	(void)retention_decode(at, text_before(t->origin, '/'), t->id);
+	part->committed_last = history_parse(at);
+	if (stamp_layout(t, at->metadata) < 0)
+		part->committed_last = (struct last_record){0};
+}
+
 /* Gives the group's offsets in *out, in any order; `error` where one is not known yet: with
  * `is_stable`, while a transaction that commits it is undecided. Sets `committed_last`. */
 static int checkpoint_fetch(struct copying *c, struct str group, bool is_stable,
@@ -310,12 +322,9 @@ static int checkpoint_fetch(struct copying *c, struct str group, bool is_stable,
 	for (size_t i = 0; rc == 0 && i < *count; i++) {
 		struct position *at = &(*out)[i];
 		struct copy_part *part = plan_part(c, at->topic, at->partition);
-		struct last_record last = history_parse(at);
 
 		if (part)
-			part->committed_last = stamp_layout(part->topic, at->metadata) >= 0
-						       ? last
-						       : (struct last_record){0};
+			part_decode(part, at);
 	}
 	return rc;
 }
@@ -627,7 +636,8 @@ static int64_t part_begin_offset(struct copying *c, struct copy_part *part,
 		copying_warn(c,
 			     "%.*s has no committed offsets, but %.*s has had records: if an "
 			     "earlier copy wrote them, they are repeated (offsets expire after "
-			     "offsets.retention.minutes without a run; --offset sets the start)",
+			     "offsets.retention.minutes without a run, unless --keep-progress "
+			     "extends that; --offset sets the start)",
 			     STR(t->name), STR(t->target->name));
 	}
 	checkpoint_note_gap(c, part, offset, part->listed.log_start_offset);

@@ -5,6 +5,7 @@
 #include "cmd/cli/process/signals.h"
 #include "cmd/cli/records/caveats.h"
 #include "cmd/cli/records/decoding.h"
+#include "cmd/cli/records/keep_progress.h"
 #include "cmd/cli/records/zoneless.h"
 #include "cmd/cli/terminal/progress.h"
 #include "cmd/copy/copying.h"
@@ -23,7 +24,7 @@ struct copy_args {
 	struct registry_args registry;
 	struct selection_args selection;
 	struct formatter_args formatter;
-	const char *group, *offset, *until, *pipe, *origins, *partitioner;
+	const char *group, *offset, *until, *pipe, *origins, *partitioner, *keep_progress;
 	bool exact_times;
 	int64_t max_messages, transaction_records, rate;
 	bool follow, json, dry_run, to_origin, no_commit;
@@ -91,6 +92,9 @@ static const struct opt copy_opts[] = {
 	 .summary = "The group that records the progress",
 	 .help = "The group whose offsets record the copy's progress; defaults to "
 		 "kavka-copy.FROM.TO."},
+	{"keep-progress", OPT_STRING, AT(keep_progress), .arg = "duration",
+	 .help = "Keep the group's offsets for this long after the run; 0 leaves their expiry to "
+		 "the broker. Defaults to " KEEP_PROGRESS_DEFAULT " with --to-origin, else to 0."},
 	{"no-commit", OPT_FLAG, AT(no_commit),
 	 .help = "Keep no progress and use no group, so that the source may be read-only; each run "
 		 "starts over."},
@@ -123,7 +127,7 @@ static const struct opt_group copy_opt_groups[] = {
 	{"Transformation", "pipe json format partitioner"},
 	{"Deserialization for filters and --pipe", DECODING_OPT_NAMES},
 	{"Target cluster", "to-bootstrap-server to-config to-profile"},
-	{"Progress and transactions", "group no-commit transaction-records dry-run"},
+	{"Progress and transactions", "group keep-progress no-commit transaction-records dry-run"},
 	{0},
 };
 
@@ -234,7 +238,10 @@ static int copy_options(struct copy *c, struct err *err)
 	const struct copy_args *args = c->args;
 	struct copy_options *o = &c->options;
 	struct run *run = c->run;
+	const char *keep_progress = args->keep_progress;
 
+	if (args->to_origin && !keep_progress)
+		keep_progress = KEEP_PROGRESS_DEFAULT;
 	if (args->to_origin && run->word_count == 0)
 		return err_set(err, E_USAGE,
 			       "a source topic is required: kavka copy FROM --to-origin");
@@ -278,6 +285,8 @@ static int copy_options(struct copy *c, struct err *err)
 		return err_set(err, E_USAGE,
 			       "--format is only for a command whose input is not JSON");
 	if (args->partitioner && key_partitioner_parse(args->partitioner, &o->partitioner, err) < 0)
+		return E_USAGE;
+	if (keep_progress && keep_progress_parse(keep_progress, &o->keep_progress_ms, err) < 0)
 		return E_USAGE;
 	if (args->origins) {
 		o->origins = filter_new(
@@ -418,6 +427,7 @@ static int copy_open(struct copy *c, struct err *err)
 	if (!source)
 		return err->code;
 	c->to = args->to;
+	keep_progress_check(c->run, source, !args->no_commit);
 	c->options.group_prefix = name_prefix(&args->cluster, &c->run->arena);
 	if (c->options.is_one_cluster)
 		target = connect_config(&args->cluster, CLIENT_PRODUCER, err);

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client/consumer/retention.h"
 #include "client/coord.h"
 #include "client/guard/guard.h"
 
@@ -735,6 +736,9 @@ static void session_end(struct copying *c, bool is_done)
 	else if (is_done && c->producer)
 		/* So that consumers see the whole copy at once; if this fails, a moment later. */
 		(void)!producer_settle(c->producer, NULL);
+	/* Any session may be the last to join the group. */
+	if (c->reader.consumer && !c->must_fence)
+		consumer_set_retention(c->reader.consumer, c->options.keep_progress_ms);
 	reader_fini(&c->reader);
 	producer_free(c->producer);
 	c->producer = NULL;

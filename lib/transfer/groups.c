@@ -12,6 +12,7 @@
 
 #include "base/mem.h"
 #include "client/admin/admin.h"
+#include "client/consumer/retention.h"
 
 #include <stdlib.h>
 
@@ -301,7 +302,7 @@ static void moving_add(struct moving *m, struct transfer_group *group, struct lo
 		.partition = l->part->pub.index,
 		.offset = l->offset,
 		.leader_epoch = -1,
-		.metadata = l->source->metadata,
+		.metadata = retention_strip(l->source->metadata),
 	};
 	last->moves |= l->offset != l->present_offset;
 	l->commit = last;

@@ -169,6 +169,28 @@ static void commit_done(struct call *call)
 		member_committed(k);
 }
 
+int commit_close(struct consumer *k, struct err *err)
+{
+	bool is_member = k->mode == CONSUME_TOPICS || k->mode == CONSUME_PATTERN;
+	int rc = 0;
+
+	client_timer_stop(k->client, &k->commit.timer);
+	if (k->settings.auto_commit)
+		position_await_ends(k);
+	if (k->settings.auto_commit && consumer_fatal_error(k)) {
+		/* The last commit is impossible, and no poll has reported why. */
+		rc = k->err.code;
+		if (err)
+			*err = k->err;
+	} else if (k->settings.auto_commit && (!is_member || k->member.generation >= 0)) {
+		rc = consumer_commit(k, err);
+	}
+	/* A commit without a response may still be applied. */
+	if (rc == 0 || rc == E_KAFKA)
+		retention_commit(k);
+	return rc;
+}
+
 void commit_cancel(struct consumer *k)
 {
 	if (k->commit.state != COMMIT_IDLE)

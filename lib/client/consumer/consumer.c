@@ -166,24 +166,12 @@ static void parts_drop(struct consumer *k)
 int consumer_close(struct consumer *k, struct err *err)
 {
 	bool is_member = k->mode == CONSUME_TOPICS || k->mode == CONSUME_PATTERN;
-	int rc = 0;
+	int rc;
 
 	if (k->phase == CONSUMER_CLOSING)
 		return 0;
 	k->phase = CONSUMER_CLOSING;
-	client_timer_stop(k->client, &k->commit.timer);
-	if (k->settings.auto_commit)
-		position_await_ends(k);
-	if (k->options.is_share) {
-		rc = share_close(k, err);
-	} else if (k->settings.auto_commit && consumer_fatal_error(k)) {
-		/* The last commit is impossible, and no poll has reported why. */
-		rc = k->err.code;
-		if (err)
-			*err = k->err;
-	} else if (k->settings.auto_commit && (!is_member || k->member.generation >= 0)) {
-		rc = consumer_commit(k, err);
-	}
+	rc = k->options.is_share ? share_close(k, err) : commit_close(k, err);
 	if (is_member && !str_is_null(k->member.group)) {
 		struct err second = {0};
 		int left = member_leave(k, &second);

@@ -336,6 +336,7 @@ struct consumer {
 	struct err err;			/* to be told by the next poll */
 	struct member member;
 	struct auto_commit commit;
+	int64_t retention_ms; /* of the offsets, after consumer_close(); 0: the broker's */
 	uint64_t reset_count; /* of the positions of all partitions */
 };
 
@@ -441,9 +442,13 @@ void commit_start_timer(struct consumer *k);
 bool commit_all(struct consumer *k);
 /* The group's offset, and any that is being committed, is no longer a position to resume at. */
 void commit_invalidate(struct consumer *k, struct kpart *part);
+/* The last commits, before the member leaves. Waits. */
+MUST_USE int commit_close(struct consumer *k, struct err *err);
 void commit_cancel(struct consumer *k);
 void commit_fini(struct consumer *k);
-/* Builds the request for positions at a version. */
+
+/* retention.c: carries out consumer_set_retention(). Waits. */
+void retention_commit(struct consumer *k);
 
 /* modern.c */
 void modern_init(struct consumer *k);

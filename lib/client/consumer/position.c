@@ -2,6 +2,7 @@
  * turns into an offset. */
 #define SAY_PLACE "client/position"
 #include "client/consumer/consumer_int.h"
+#include "client/consumer/retention.h"
 #include "client/offsets.h"
 #include "client/positions.h"
 
@@ -196,6 +197,14 @@ static void position_warn_of_reset(const struct consumer *k, const struct kpart 
 								   : "see auto.offset.reset");
 }
 
+static void position_begin_recreated(struct consumer *k, struct kpart *part)
+{
+	say_warn("%.*s-%d: the topic was deleted and created again", STR(part->topic), part->index);
+	consumer_part_seek(k, part, OFFSET_BEGINNING);
+	if (k->settings.reset == RESET_NONE)
+		position_reset(k, part);
+}
+
 /* Every record of the new topic was written after the consumer began, so none is skipped.
  * Topic ids have no order, so a lagging broker's old id looks like a new topic too: the position
  * is kept in case its id returns. */
@@ -209,14 +218,10 @@ static void position_restart(struct consumer *k, struct kpart *part, struct uuid
 	part->log_start_offset = part->preferred_node = -1;
 	commit_invalidate(k, part);
 	fetch_part_gone(k, part);
-	if (resumed != OFFSET_NONE) {
+	if (resumed != OFFSET_NONE)
 		consumer_part_seek(k, part, resumed);
-		return;
-	}
-	say_warn("%.*s-%d: the topic was deleted and created again", STR(part->topic), part->index);
-	consumer_part_seek(k, part, OFFSET_BEGINNING);
-	if (k->settings.reset == RESET_NONE)
-		position_reset(k, part);
+	else
+		position_begin_recreated(k, part);
 }
 
 void position_check_topics(struct consumer *k)
@@ -413,6 +418,23 @@ static int64_t committed_default_start(const struct topic_positions *t)
 	return OFFSET_END;
 }
 
+static void committed_resume(struct consumer *k, struct kpart *part, struct position at)
+{
+	bool is_retained = retention_strip(at.metadata).len < at.metadata.len;
+
+	if (is_retained && part->metadata->partition_count == 0) {
+		/* It cannot be checked before the topic's id is known. */
+		meta_refresh_missing(k->client);
+		part_retry(k, part, PART_NEW);
+	} else if (retention_decode(&at, str_of(k->client->meta.cluster_id), part->topic_id)) {
+		part_begin(part, at.offset);
+		part->committed = at.offset;
+		part->position_epoch = part->fetched_epoch = at.leader_epoch;
+	} else {
+		position_begin_recreated(k, part);
+	}
+}
+
 static void committed_topic(struct offset_call *oc, const struct topic_positions *t)
 {
 	struct consumer *k = oc->consumer;
@@ -430,9 +452,7 @@ static void committed_topic(struct offset_call *oc, const struct topic_positions
 			if (!kafka_error_is_retriable(p->error))
 				position_refused(k, part, p->error);
 		} else if (p->offset >= 0) {
-			part_begin(part, p->offset);
-			part->committed = p->offset;
-			part->position_epoch = part->fetched_epoch = p->leader_epoch;
+			committed_resume(k, part, *p);
 		} else {
 			position_reset(k, part);
 			if (!committed_needs_topic(k) || part_is_of_new_topic(k, part))

@@ -1,0 +1,17 @@
+/* --keep-progress of `copy` and `consumer --exec`: see client/consumer/retention.h. */
+#ifndef KAVKA_CMD_CLI_RECORDS_KEEP_PROGRESS_H
+#define KAVKA_CMD_CLI_RECORDS_KEEP_PROGRESS_H
+
+#include "cmd/cli/command.h"
+
+#include "client/client.h"
+
+/* Covers a yearly job. */
+#define KEEP_PROGRESS_DEFAULT "400d"
+
+/* 0 or E_USAGE. */
+MUST_USE int keep_progress_parse(const char *text, int64_t *retention_ms, struct err *err);
+/* Warns if the option is given without effect. `is_member`: the run joins a group and commits. */
+void keep_progress_check(const struct run *run, const struct client_config *config, bool is_member);
+
+#endif

@@ -1,0 +1,26 @@
+/* Committed offsets that outlive the broker's offsets.retention.minutes.
+ *
+ * OffsetCommit v4 is the last version with a retention time (KIP-211). It has neither a leader
+ * epoch nor a topic id, so a tag in front of the offset's metadata carries them:
+ *
+ *	retained=OFFSET,LEADER-EPOCH,TOPIC-ID,CLUSTER-ID METADATA
+ *
+ * Any later commit replaces both the retention time and the tag. */
+#ifndef KAVKA_CLIENT_CONSUMER_RETENTION_H
+#define KAVKA_CLIENT_CONSUMER_RETENTION_H
+
+#include "client/consumer/consumer.h"
+
+/* Has consumer_close() repeat the committed offsets of the assigned partitions with this retention
+ * time; 0: it does not. By then, no transaction of the caller may be open or in doubt.
+ * Only a classic member does so, and a failure is no error: the broker's expiry applies. */
+void consumer_set_retention(struct consumer *k, int64_t retention_ms);
+
+/* The metadata without its tag, if it has one. Borrows from it. */
+struct str retention_strip(struct str metadata);
+
+/* Removes the tag from a fetched offset of this topic, and restores its leader epoch. Returns false
+ * if the offset belongs to a deleted topic of the same name; it is then cleared. */
+bool retention_decode(struct position *at, struct str cluster_id, struct uuid topic_id);
+
+#endif
