@@ -301,6 +301,8 @@ int copy_batch(struct copying *c, const struct reading *b, struct err *err)
 
 	assert(part->is_positioned);
 	copy_note_jump(c, part, b);
+	if (b->is_compacted)
+		tombstones_pass_gap(c, part);
 	copy_look_beyond(c, part, b);
 	if (b->batch.record_count > 0 && copying_may_take(c, part))
 		rc = copy_takes_whole(c, part, b) ? copy_whole(c, part, b, err)

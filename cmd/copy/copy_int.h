@@ -9,6 +9,7 @@
  *	checkpoint.c	the committed offsets: reading, validating and writing them
  *	history.c	source logs that were rolled back
  *	emptied.c	targets whose records were deleted
+ *	tombstones.c	tombstones that may have expired before they were copied
  *	outcome.c	topics that fail or stay incomplete while the others go on
  *	harms.c		counting the records that a successful copy loses or alters
  *	origin.c	routing dead letters to the topics that their headers name
@@ -142,6 +143,19 @@ struct copy_part {
 	struct last_record committed_last; /* of the offset that was last fetched */
 	struct last_record last;           /* before `next_offset`, unless `held` has it */
 	struct batch held;                 /* owns its data; only while the partition is dirty */
+
+	/* see tombstones.c; times are by the wall clock */
+	int64_t mark_offset, mark_ms;
+	int64_t caught_up_ms;
+	int64_t committed_caught_up_ms; /* of the offset that was last fetched; 0: none */
+};
+
+/* Of one source topic. */
+struct tombstones {
+	bool can_expire;   /* the topic is known to be compacted */
+	int64_t window_ms; /* its delete.retention.ms */
+	int64_t listed_ms; /* when its marks were last renewed */
+	int64_t reported_late_ms;
 };
 
 struct copy_topic {
@@ -164,6 +178,7 @@ struct copy_topic {
 	int64_t copied_count;
 	int64_t whole_batch_count; /* see copy_check_ids() */
 	struct copy_route *routes;
+	struct tombstones tombstones;
 	const char *conflict; /* with the configs of its target, until it is reported; else NULL */
 
 	/* see outcome.c */
@@ -381,13 +396,28 @@ void harms_report(const struct copying *c);
 /* These note the last record that was read. */
 void history_set(struct copying *c, struct copy_part *part, struct last_record last);
 void history_take_batch(struct copying *c, struct copy_part *part, const struct batch *batch);
-/* The start of the metadata for `next_offset`; may be empty. */
+/* The field of the metadata for `next_offset`; may be empty. */
 const char *history_format(struct copying *c, struct copy_part *part, struct arena *arena);
 /* Removes that from at->metadata. */
 struct last_record history_parse(struct position *at);
 /* Sets `is_truncated` of the partitions that have other records before these offsets. */
 MUST_USE int history_check(struct copying *c, const struct position *offsets, size_t count,
 			   struct err *err);
+
+/* tombstones.c */
+void tombstones_configure(struct copy_topic *t, const struct topic_configs *source);
+/* After plan_make(), which began at `listed_ms`. */
+void tombstones_plan(struct copying *c, int64_t listed_ms);
+/* For a run that follows. Waits, and may leave partitions dirty. */
+MUST_USE int tombstones_renew_marks(struct copying *c, struct err *err);
+/* The field of the metadata for `next_offset`; may be empty. */
+const char *tombstones_format(struct copy_part *part, struct arena *arena);
+/* Removes that from at->metadata, and returns its time or 0. */
+int64_t tombstones_parse(struct position *at);
+/* `resumes`: at the offset that was last fetched. */
+void tombstones_position(struct copy_part *part, bool resumes);
+/* Before a batch in or before which compaction has removed offsets. */
+void tombstones_pass_gap(struct copying *c, struct copy_part *part);
 
 /* outcome.c */
 void outcome_warn(struct copying *c, struct copy_topic *t, enum copy_outcome outcome,

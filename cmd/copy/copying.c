@@ -546,6 +546,8 @@ static int session_checkpoint(struct copying *c, struct err *err)
 	if (c->is_outdated)
 		return 0;
 	rc = checkpoint_load(c, err);
+	if (rc == 0 && c->options.follows)
+		rc = tombstones_renew_marks(c, err);
 	return rc == 0 && c->dirty_count > 0 ? copying_commit(c, err) : rc;
 }
 
@@ -754,6 +756,7 @@ static void session_end(struct copying *c, bool is_done)
 static int session_run(struct copying *c, struct err *err)
 {
 	int rc = c->options.is_dry ? 0 : copying_announce(c, err);
+	const int64_t planned_ms = clock_wall_ms();
 
 	if (rc == 0)
 		rc = plan_make(c, err);
@@ -764,6 +767,7 @@ static int session_run(struct copying *c, struct err *err)
 	if (rc == 0)
 		rc = checkpoint_recall(c, err);
 	if (rc == 0) {
+		tombstones_plan(c, planned_ms);
 		targets_report_conflicts(c);
 		rc = plan_grow_targets(c, err);
 	}

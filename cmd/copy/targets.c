@@ -178,6 +178,7 @@ static void target_compare(struct copying *c, struct copy_topic *t,
 	struct copy_target *target = t->target;
 
 	t->is_compared = true;
+	tombstones_configure(t, source);
 	retention_check_configure(&target->expiry, configs);
 	if (target->is_created)
 		target->expiry.retention_ms = 0; /* it keeps what its source keeps */

@@ -1,4 +1,4 @@
-/* When a copy of a compacted topic may lack tombstones. `backup` and `migrate` share this rule.
+/* When a copy of a compacted topic may lack tombstones, for `backup`, `copy` and `migrate`.
  *
  * A tombstone stays for delete.retention.ms after its first compaction, which cannot precede the
  * time at which the copy was last caught up. A copy that finds compacted offsets later than that is
@@ -12,6 +12,8 @@
  * window is one day, which a nightly run exceeds by its own duration, and by an hour when clocks
  * change. */
 #define LATENESS_SHARE 8
+/* A run that follows records this many times per window that it is caught up. */
+#define LATENESS_MARKS_PER_WINDOW 16
 
 /* How long the topic keeps tombstones; INT64_MAX if it is not compacted. */
 static inline int64_t lateness_window_ms(const struct topic_configs *configs)

@@ -10,9 +10,6 @@
 #include "base/clock.h"
 #include "base/mem.h"
 
-/* A run that follows renews its marks this many times per window. */
-#define MARKS_PER_WINDOW 16
-
 static int losses_read_windows(struct transfer *t, struct err *err)
 {
 	struct topic_configs configs[TARGETS_CHUNK_MAX];
@@ -84,7 +81,8 @@ void losses_pass_gap(struct part_state *part)
 static bool mark_is_due(const struct part_state *part, int64_t now_ms)
 {
 	return !part->pub.is_skipped && part->pub.next_offset >= part->mark_offset &&
-	       now_ms - part->mark_ms > topic_of(part->pub.topic)->window_ms / MARKS_PER_WINDOW;
+	       now_ms - part->mark_ms >
+		       topic_of(part->pub.topic)->window_ms / LATENESS_MARKS_PER_WINDOW;
 }
 
 int losses_renew_marks(struct transfer *t, struct err *err)
