@@ -589,7 +589,7 @@ static void *mock_commit(struct mock *m, struct arena *a, const struct offset_co
 	return r;
 }
 
-static void *mock_committed(struct mock *m, struct arena *a)
+static void *mock_committed(struct mock *m, struct arena *a, int error)
 {
 	struct offset_fetch_response *r = WIRE_NEW(a, offset_fetch_response);
 	struct offset_fetch_response_topics *t = WIRE_ARRAY(a, offset_fetch_response_topics, 1);
@@ -606,6 +606,7 @@ static void *mock_committed(struct mock *m, struct arena *a)
 		t->partitions[i].partition_index = i;
 		t->partitions[i].committed_offset = m->committed[i];
 		t->partitions[i].committed_leader_epoch = m->committed_epoch;
+		t->partitions[i].error_code = (int16_t)error;
 	}
 	return r;
 }
@@ -757,7 +758,7 @@ static void *mock_body(struct mock *m, struct mock_conn *mc, struct arena *a, co
 	case API_OFFSET_COMMIT:
 		return mock_commit(m, a, body);
 	case API_OFFSET_FETCH:
-		return mock_committed(m, a);
+		return mock_committed(m, a, error);
 	case API_CONSUMER_GROUP_HEARTBEAT:
 		return mock_modern(m, a, body, error);
 	case API_REMOVE_RAFT_VOTER:

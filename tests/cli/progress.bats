@@ -1,0 +1,301 @@
+#!/usr/bin/env bats
+# If these fail: a job that runs again days later repeats or skips records without a warning.
+# bats file_tags=slow
+# shellcheck disable=SC2154 # common.bash and bats set them
+
+load common
+
+setup_file()
+{
+	use_tools
+}
+
+setup()
+{
+	improvement
+	fresh_name
+	shifted=()
+}
+
+teardown()
+{
+	[ -z "${follower:-}" ] || { kill -KILL "$follower" && wait "$follower"; } 2>/dev/null || true
+	"$support_dir/broker" stop broker
+}
+
+kavka() { timeout 100 "${shifted[@]}" "$KAVKA_BIN" "$@" -b "$BROKER"; }
+
+start()
+{
+	BROKER=$("${shifted[@]}" "$support_dir/broker" start broker log.retention.ms=-1 \
+		offsets.retention.check.interval.ms=100 log.cleaner.backoff.ms=100 "$@")
+	kavka topics create src --partitions 2 --wait --quiet
+}
+
+# As start, but the broker and the commands see the date that `clock` sets.
+start_shifted()
+{
+	local library=(/usr/lib/*/faketime/libfaketimeMT.so.1)
+
+	[ "$KAVKA_BROKER" = kavka ] || skip "only kavka's broker runs under libfaketime"
+	! grep -qs '^KAVKA_SANITIZE:STRING=.' "${KAVKA_BIN%/*}/CMakeCache.txt" ||
+		skip "sanitizers intercept the same functions as libfaketime"
+	[ -f "${library[0]}" ]
+	clock +0
+	shifted=(env "LD_PRELOAD=${library[0]}" "FAKETIME_TIMESTAMP_FILE=$PWD/clock" NO_FAKE_STAT=1
+		FAKETIME_NO_CACHE=1 FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0)
+	start
+}
+
+clock() { echo "$1" >clock.new && mv clock.new clock; }
+
+# commit GROUP OFFSET METADATA [RETENTION-MS]: for src-0, as another client.
+commit()
+{
+	kavka api OffsetCommit --version 4 --coordinator "$1" --json "{\"groupId\": \"$1\",
+		\"retentionTimeMs\": ${4:--1}, \"topics\": [{\"name\": \"src\",
+		\"partitions\": [{\"committedOffset\": $2, \"committedMetadata\": \"$3\"}]}]}" |
+		jq -e '.topics[0].partitions[0].errorCode == 0'
+}
+
+# metadata GROUP: of its offset for src-0.
+metadata()
+{
+	kavka api OffsetFetch --version 7 --coordinator "$1" --json "{\"groupId\": \"$1\",
+		\"topics\": [{\"name\": \"src\", \"partitionIndexes\": [0]}]}" |
+		jq -r '.topics[0].partitions[0].metadata'
+}
+
+# later SHIFT: sets the clock, and waits until the broker has checked all groups for expiry.
+later()
+{
+	clock "$1"
+	for _ in 1 2; do
+		commit canary 0 '' 1
+		wait_for 60 lacks_line canary kavka groups list
+	done
+}
+
+# letter VALUE [PARTITION]: a record for src, which is also a dead letter of the topic origin.
+letter()
+{
+	kavka producer src -p "${2:-0}" --header kafka_dlt-original-topic=origin --value "$1"
+}
+
+# work GROUP [OPTION...]: appends the records to a file of that name.
+work() { kavka consumer src --exit --quiet --exec "(cat; echo) >>$1" --group "$@"; }
+
+values() { got "$1" | sort | xargs; }
+
+silently()
+{
+	run --separate-stderr "$@"
+	expect 0
+	err ""
+}
+
+@test "progress: each job is exact after a weekend, eight days and a year" {
+	run_jobs()
+	{
+		silently work oldest --from-beginning
+		silently work newest
+		silently work static --command-property group.instance.id=one
+		silently kavka copy src --to-origin --quiet
+		silently kavka copy src near --keep-progress 400d --quiet
+		silently kavka copy src far --keep-progress 400d --quiet --to "$BROKER"
+	}
+	local count=1 name shift
+
+	start_shifted
+	kavka topics create origin --wait --quiet
+	run_jobs
+	letter 1 1
+	run_jobs
+	for shift in +3d +11d +376d; do
+		letter $((++count))
+		later "$shift"
+		run_jobs
+	done
+	# Only the idle run keeps the offsets from expiring.
+	later +741d
+	run_jobs
+	letter 5
+	later +1106d
+	run_jobs
+	for name in oldest newest static; do
+		[ "$(xargs <"$name")" = "1 2 3 4 5" ]
+	done
+	for name in origin near far; do
+		[ "$(values "$name")" = "1 2 3 4 5" ]
+	done
+}
+
+@test "progress: a plain copy is exact after a weekend, and warns after eight days" {
+	start_shifted
+	letter 1
+	silently kavka copy src dst --quiet
+	[[ $(metadata kavka-copy.src.dst) =~ ^last=[0-9,]+\ kavka-copy ]]
+	later +3d
+	silently kavka copy src dst --quiet
+	[ "$(values dst)" = 1 ]
+	later +11d
+	run -0 --separate-stderr kavka copy src dst --quiet
+	err_has "unless --keep-progress extends that"
+}
+
+@test "progress: a failed run keeps what it has committed, and no more" {
+	start_shifted
+	letter 1
+	letter 2
+	run -1 kavka consumer src -G job --from-beginning --exit --exec 'grep -q 1'
+	run -7 kavka copy src dst --keep-progress 30d --transaction-records 1 --pipe 'grep 1 || exit 3'
+	later +8d
+	silently work job --from-beginning
+	[ "$(cat job)" = 2 ]
+	silently kavka copy src dst --quiet
+	[ "$(values dst)" = "1 2" ]
+}
+
+@test "progress: --keep-progress sets the time, and 0 leaves it to the broker" {
+	start_shifted
+	work month --keep-progress 30d
+	work week --keep-progress 0
+	later +8d
+	[ "$(kavka groups list)" = month ]
+	later +31d
+	lacks_line month kavka groups list
+}
+
+@test "progress: --keep-progress needs a unit, and warns where it has no effect" {
+	start
+	run -2 --separate-stderr work job --keep-progress 30
+	err_has "invalid duration '30'"
+	run -0 --separate-stderr work job --keep-progress 30d -p 0
+	err_has "no effect unless the run joins a group"
+	run -0 --separate-stderr work job --keep-progress 30d --command-property group.protocol=consumer
+	err_has "no effect with group.protocol=consumer"
+	silently work job -p 0
+	[ "$(metadata job)" = "" ]
+}
+
+@test "progress: a broker that refuses the last commit does not fail the run" {
+	start offset.metadata.max.bytes=10
+	letter 1
+	silently work job --from-beginning
+	silently work job --from-beginning
+	[ "$(cat job)" = 1 ]
+}
+
+@test "progress: an offset that was committed to a re-created topic skips none of its records" {
+	local of_job of_copy
+
+	start
+	letter 1
+	work job --from-beginning
+	kavka copy src dst -G copy --keep-progress 30d
+	of_job=$(metadata job) of_copy=$(metadata copy)
+	kavka topics delete src
+	wait_for 60 kavka topics create src --partitions 2 --wait
+	letter 2
+	letter 3
+	commit job 1 "$of_job"
+	commit copy 1 "$of_copy"
+	run -0 --separate-stderr work job
+	err_has "src-0: the topic was deleted and created again"
+	[ "$(xargs <job)" = "1 2 3" ]
+	kavka copy src dst -G copy
+	[ "$(values dst)" = "1 2 3" ]
+}
+
+@test "progress: jobs continue in a topic that was deleted and restored" {
+	start
+	letter 1
+	work job --from-beginning
+	kavka copy src dst --keep-progress 30d
+	letter 2
+	kavka backup saved --topic src
+	kavka topics delete src
+	wait_for 60 lacks_line src kavka topics list
+	kavka restore saved
+	silently work job --from-beginning
+	[ "$(xargs <job)" = "1 2" ]
+	silently kavka copy src dst --quiet
+	[ "$(values dst)" = "1 2" ]
+}
+
+start_compacted()
+{
+	start_shifted
+	kavka configs --alter --topic src \
+		--add-config cleanup.policy=compact,segment.ms=1,min.cleanable.dirty.ratio=0
+	kavka producer src -p 0 --key gone --value 1
+}
+
+# lacks KEY VALUE: rolls the segment, and tests whether compaction has removed that record.
+lacks()
+{
+	kavka producer src -p 0 --key busy --value 1
+	lacks_line "$1:$2" got src -f '%k:%s\n'
+}
+
+# Appends offsets, and waits until compaction has removed one of them.
+add_gap()
+{
+	kavka producer src -p 0 --key busy --value old
+	wait_for 60 lacks busy old
+}
+
+@test "tombstones: a copy that has missed one warns once, and keeps its status" {
+	start_compacted
+	silently kavka copy src dst --quiet
+	kavka producer src -p 0 --key gone --tombstone </dev/null
+	add_gap
+	clock +3d
+	wait_for 60 lacks gone ''
+	run -0 --separate-stderr kavka copy src dst --quiet
+	err_has "warning: src was compacted while the copy was behind"
+	[ "${#stderr_lines[@]}" = 1 ]
+	add_gap
+	silently kavka copy src dst --quiet
+}
+
+@test "tombstones: no warning for a first, idle or nightly run, or without compacted offsets" {
+	start_compacted
+	add_gap
+	clock +72h
+	silently kavka copy src dst --quiet
+	clock +144h
+	kavka producer src -p 0 --key new --value 1
+	silently kavka copy src dst --quiet
+	clock +216h
+	silently kavka copy src dst --quiet
+	add_gap
+	clock +241h
+	run -0 --separate-stderr kavka copy src dst
+	err_has "copy: src was compacted"
+}
+
+@test "tombstones: an offset without a time, as from release 0.7.0, causes no warning" {
+	start_compacted
+	kavka copy src dst -G copy
+	commit copy 1 "$(metadata copy | sed 's/^caught-up=[0-9]* //')"
+	add_gap
+	clock +3d
+	silently kavka copy src dst -G copy --quiet
+}
+
+@test "tombstones: a copy that follows an idle topic stays caught up" {
+	is_caught_up_after() { [[ $(metadata copy) =~ caught-up=([0-9]+) ]] && ((BASH_REMATCH[1] > $1)); }
+
+	start_compacted
+	"${shifted[@]}" "$KAVKA_BIN" copy src dst -G copy --follow -b "$BROKER" 3>&- &
+	follower=$!
+	wait_for 60 is_caught_up_after 0
+	clock +3d
+	wait_for 60 is_caught_up_after "$(date -d '2 days' +%s)000"
+	kill "$follower"
+	wait "$follower" || true
+	follower=
+	add_gap
+	silently kavka copy src dst -G copy --quiet
+}
