@@ -9,6 +9,7 @@
 #include "cmd/cli/old_names.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/process/streams.h"
+#include "cmd/cli/terminal/interactive.h"
 #include "cmd/cli/verb.h"
 
 #include "base/buf.h"
@@ -245,6 +246,23 @@ static int frame_run_sub(struct run *run, const struct command *sub, int at, int
 	return frame_run(run, argc - 1, rest);
 }
 
+static bool frame_prints_json(const struct run *run, const char *args)
+{
+	for (const struct opt *o = run->command->opts; o && o->name; o++) {
+		if (o->type != OPT_STRING || strcmp(o->name, "output") != 0)
+			continue;
+
+		const char *format = *(const char *const *)(args + o->at);
+
+		if (format && strcmp(format, "json") == 0)
+			return true;
+	}
+	/* With --pipe, --json is the format of the records that the child process gets. */
+	if (opt_has(run->command, "pipe") && opt_given(run, "pipe"))
+		return false;
+	return opt_has(run->command, "json") && opt_given(run, "json");
+}
+
 static int frame_run(struct run *run, int argc, char **argv)
 {
 	struct err err = {0};
@@ -285,6 +303,7 @@ static int frame_run(struct run *run, int argc, char **argv)
 	    !run->command->run)
 		return frame_help(run);
 	output_set_quiet(run->is_quiet);
+	interactive_set_json(frame_prints_json(run, args));
 	frame_read_java_properties(run);
 	connect_set_defaults(run);
 	denial_hint_reset(run);

@@ -290,14 +290,10 @@ static int configs_describe(void *ctx, struct err *err)
 	if (rc == 0 && entities_have_type(e, "users") && !entities_have_type(e, "clients") &&
 	    !entities_have_default(e))
 		rc = scram_describe(c, err);
-	if (rc == 0 && view_is_shown(c->run, &c->args->output)) {
-		view_drop_uniform(&c->grid, "TYPE");
-		if (count == 1)
-			view_drop_uniform(&c->grid, "ENTITY");
-		view_print_wrapped(&c->grid);
-	} else if (rc == 0 && c->format == OUTPUT_TABLE) {
+	if (rc == 0 && view_is_shown(c->run, &c->args->output))
+		view_print_configs(&c->grid);
+	else if (rc == 0 && c->format == OUTPUT_TABLE)
 		grid_print(&c->grid);
-	}
 	return rc;
 }
 

@@ -277,10 +277,8 @@ static void describe_row(struct configs *c, const struct entity_type *type, stru
 	const char *value = str_dup(c->arena, value_text(config->value)).data;
 	const char *source = config_source_name(config->config_source);
 
-	if (view_is_shown(c->run, &c->args->output)) {
-		value = view_config_value(c->arena, key, value);
+	if (view_is_shown(c->run, &c->args->output))
 		source = source_abbreviate(c->arena, source);
-	}
 	grid_add(&c->grid, arena_printf(c->arena, "%.*s", entity_singular_len(type), type->plural),
 		 name.len ? str_dup(c->arena, name).data : "(default)", key, value, source);
 }

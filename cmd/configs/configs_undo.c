@@ -301,23 +301,20 @@ static const char *value_cell(struct arena *a, const struct config_diff *d, stru
 
 static void diffs_print(const struct configs *c)
 {
-	static const char *const titles[] = {"TOPIC", "CONFIG", "OLD", "NEW"};
-	unsigned first = c->diff_count > 1 ? 0 : 1; /* only topics are altered together */
+	static const char *const titles[] = {"CONFIG", "OLD", "NEW", "TOPIC"};
+	bool has_several = c->diff_count > 1; /* only topics are altered together */
 	struct arena *a = c->arena;
 	struct grid t;
 
-	grid_init(&t, a, titles + first, ARRAY_LEN(titles) - first);
+	grid_init(&t, a, titles, ARRAY_LEN(titles) - !has_several);
 	for (size_t i = 0; i < c->diff_count; i++) {
 		for (size_t k = 0; c->diffs[i].is_accepted && k < c->diffs[i].count; k++) {
 			const struct config_diff *d = &c->diffs[i].configs[k];
-			const char *cells[] = {
-				escape_terminal_str(a, c->diffs[i].name),
-				d->name.data,
-				d->is_known ? value_cell(a, d, d->old_value) : "unknown",
-				value_cell(a, d, d->new_value),
-			};
 
-			grid_row(&t, cells + first);
+			grid_add(&t, d->name.data,
+				 d->is_known ? value_cell(a, d, d->old_value) : "unknown",
+				 value_cell(a, d, d->new_value),
+				 escape_terminal_str(a, c->diffs[i].name));
 		}
 	}
 	if (t.row_count > 0)

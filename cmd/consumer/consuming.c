@@ -1,6 +1,7 @@
 /* One run of the consumer: polling, printing, and an end that leaves the group where the output
  * ended. */
 #include "cmd/cli/process/streams.h"
+#include "cmd/cli/terminal/interactive.h"
 #include "cmd/consumer/consumer_int.h"
 #include "cmd/consumer/exec.h"
 #include "cmd/consumer/explain.h"
@@ -342,7 +343,7 @@ static void consuming_hint(struct consuming *k)
 static int64_t consuming_hint_ms(const struct consuming *k)
 {
 	if (k->hinted || k->count > 0 || k->args->from_beginning || k->plan.group ||
-	    k->plan.from.kind != PLACE_NONE || !print_to_terminal())
+	    k->plan.from.kind != PLACE_NONE || !interactive_stdout())
 		return -1;
 	return MAX(k->last_ms + HINT_MS - clock_mono_ms(), 0);
 }

@@ -1,5 +1,7 @@
 #include "cmd/consumer/explain.h"
 
+#include "cmd/cli/terminal/interactive.h"
+
 #include "output/print.h"
 
 #include <inttypes.h>
@@ -81,7 +83,7 @@ void explain_unread(const struct consuming *k)
 		return;
 	if (!writer_reader_is_gone()) {
 		/* A slow reader is ordinary, so this is only for somebody who tries a loop out. */
-		if (unread_bytes > 0 && isatty(STDERR_FILENO))
+		if (unread_bytes > 0 && interactive_stderr())
 			output_note(k->run,
 				    "committed records that are still in the pipe; " UNREAD_REMEDY);
 		return;

@@ -21,7 +21,7 @@ void legible_init(const struct run *run, struct decoding *d, const struct decodi
 	if (run->is_apache || options->confluent_format)
 		return;
 	legible_check_format(run, options->formatter->format);
-	if (print_to_terminal() && (kind == FORMAT_DEFAULT || kind == FORMAT_TABLE ||
-				    kind == FORMAT_JSON || kind == FORMAT_TEMPLATE))
+	if (print_to_terminal() &&
+	    (kind == FORMAT_DEFAULT || kind == FORMAT_TABLE || kind == FORMAT_TEMPLATE))
 		decoding_extend_display(d, options);
 }

@@ -4,8 +4,8 @@
 
 #include "cmd/cli/records/decoding.h"
 
-/* After decoding_init(): decodes records with a schema id on a terminal, and warns of a --format
- * that was meant as --output. Does nothing under Apache's names. */
+/* After decoding_init(): decodes records with a schema id on a terminal, except for JSON, and warns
+ * of a --format that was meant as --output. Does nothing under Apache's names. */
 void legible_init(const struct run *run, struct decoding *d,
 		  const struct decoding_options *options);
 

@@ -1,5 +1,6 @@
 #include "cmd/consumer/taking.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/terminal/interactive.h"
 #include "cmd/consumer/unprinted.h"
 
 #include "base/buf.h"
@@ -47,7 +48,7 @@ static void taking_note(const struct consuming *k, const char *before, const str
 static void taking_tell(const struct consuming *k, const char *what, const struct position *parts,
 			size_t count)
 {
-	if (k->args->policy->shows_progress && !k->is_ending && count > 0 && print_to_terminal())
+	if (k->args->policy->shows_progress && !k->is_ending && count > 0 && interactive_stdout())
 		taking_note(k, what, parts, count, "");
 }
 

@@ -88,9 +88,6 @@ void groups_summarize_list(struct groups *g, struct group_view *views, size_t co
 	view_add_column(&grid, ">MEMBERS", members);
 	view_add_column(&grid, ">LAG", lags);
 	view_add_column(&grid, "TOPICS", topics);
-	view_drop(&grid, "PROTOCOL");
-	view_truncate(&grid, "TOPICS");
-	view_drop(&grid, "TYPE");
 	grid_print(&grid);
 	view_note_skipped(g->run, &glance);
 	glance_fini(&glance);
@@ -101,10 +98,7 @@ void groups_summarize(struct groups *g, const struct group_view *view)
 	struct arena *a = g->arena;
 	struct grid grid = groups_grid(a, view, 1, GROUPS_TABLE_OFFSETS, g->args->age);
 
-	view_drop(&grid, "GROUP");
 	view_truncate(&grid, "MEMBER");
-	view_drop(&grid, "HOST");
-	view_truncate(&grid, "TOPIC");
 	grid_print(&grid);
 	print_byte('\n');
 	view_field(a, "Group:", escape_terminal_str(a, view->id));

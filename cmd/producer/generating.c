@@ -1,3 +1,4 @@
+#include "cmd/cli/terminal/interactive.h"
 #include "cmd/producer/producing.h"
 
 #include "base/clock.h"
@@ -98,7 +99,7 @@ int generating_run(struct producing *p, struct err *err)
 	const struct generating *g = &p->generating;
 	int rc = 0;
 
-	if (!opt_given(p->run, "seed") && isatty(STDERR_FILENO))
+	if (!opt_given(p->run, "seed") && interactive_stderr())
 		output_note(p->run, "generating with --seed %" PRId64, g->seed);
 	producing_progress(p, "records", g->count);
 	for (int64_t i = 0; rc == 0 && (g->count == 0 || i < g->count); i++) {

@@ -118,6 +118,4 @@ void reassign_add_progress(struct reassign *r,
 	}
 	view_add_column(&r->grid, ">COPIED", copied);
 	view_add_column(&r->grid, ">REMAINING", remaining);
-	view_drop(&r->grid, "REPLICAS");
-	view_truncate(&r->grid, "TOPIC");
 }

@@ -205,7 +205,6 @@ static void summary_print_partitions(const struct summary *s, struct grid *grid)
 	}
 	view_add_column(grid, ">START", starts);
 	view_add_column(grid, ">END", ends);
-	view_drop(grid, "TOPIC");
 	grid_print(grid);
 }
 

@@ -188,6 +188,8 @@ on_terminal()
 	on_terminal "$KAVKA_BIN" consumer "$@" -e --no-registry | grep -F '\x06tea'
 	[[ $(on_terminal kafka-console-consumer "$@" --max-messages 1) != *'"tea"'* ]]
 	"$KAVKA_BIN" consumer "$@" -e | cmp - <(got "$T")
+	set -- "$KAVKA_BIN" consumer "$@" -e --json --quiet
+	diff <(on_terminal "$@") <("$@")
 }
 
 @test "consumer: --format json prints the word, and names --json" {

@@ -52,7 +52,7 @@ at_terminal()
 	local command
 
 	command=$(printf '%q ' "$KAVKA_BIN" "$@")
-	SHELL=$BASH timeout 120 script -qec "stty cols 80; $command" /dev/null </dev/null >screen ||
+	SHELL=$BASH timeout 120 script -qec "stty cols ${width:-80}; $command" /dev/null </dev/null >screen ||
 		{ cat screen; return 1; }
 	tr -d '\r' <screen
 	output=$(tr -d '\r' <screen | tr -s ' ')
@@ -85,8 +85,8 @@ shows()
 
 	kavka topics create "$T-with-a-name-that-leaves-no-room-for-its-column" --wait \
 		--config cleanup.policy=compact
-	typed topics describe "$T-with.*" --timeout 60000
-	shows "PARTITION LEADER REPLICAS ISR START END" "Last write: never" "Groups: none" \
+	at_terminal topics describe "$T-with.*" --timeout 60000
+	shows "TOPIC PARTITION LEADER REPLICAS ISR START END" "Last write: never" "Groups: none" \
 		"Retention: no time or size limit"
 }
 
@@ -99,30 +99,56 @@ shows()
 	wait_for 60 is_assigned
 
 	typed groups list --timeout 60000
-	shows "GROUP TYPE (PROTOCOL )?STATE MEMBERS LAG TOPICS" "$T .* Empty 0 6 $T" \
+	shows "GROUP TYPE PROTOCOL STATE MEMBERS LAG TOPICS" "$T .* Empty 0 6 $T" \
 		"z$T .* Stable 1 0 $T"
 	grep -F "$T" <<<"$output" | LC_ALL=C sort -c
 	typed groups list --topic "$T" --timeout 60000
 	shows "$T .* Empty 0 6 $T"
 	typed groups describe "$T"
 	shows "State: Empty" "Members: 0" "Total lag: 6"
-	typed groups describe "z$T"
+	at_terminal groups describe "z$T"
 	shows "State: Stable" "Members: 1" "Assignor: (range|uniform)" "Total lag: 0"
 }
 
 @test "configs describe: durations and sizes beside the numbers" {
 	populate
-	typed configs describe --topic "$T" --all
-	shows "retention.ms 604800000 \(7d\) DEFAULT" "retention.bytes 1073741824 \(1 GiB\) TOPIC" \
-		"max.message.bytes 1048588 \(~1.0 MiB\) DEFAULT" "segment.jitter.ms 0 DEFAULT"
+	at_terminal configs describe --topic "$T" --all
+	shows "topic $T "{"retention.ms 604800000 DEFAULT 7d","segment.jitter.ms 0 DEFAULT -"} \
+		"topic $T retention.bytes 1073741824 TOPIC 1 GiB" \
+		"topic $T max.message.bytes 1048588 DEFAULT ~1.0 MiB"
 }
 
-@test "configs describe: a broker's long names and values wrap, and stay whole" {
-	typed configs describe --entity-type brokers --all
-	typed configs describe --broker 1 --all
-	shows "transaction.remove.expired.transaction.cleanup.interval.ms" \
-		"log.retention.bytes -1 DEFAULT"
+@test "configs describe: a broker's long names and values stay whole, and do not widen other rows" {
+	at_terminal configs describe --broker 1 --all
+	shows "broker 1 transaction.remove.expired.transaction.cleanup.interval.ms 3600000 DEFAULT 1h"
 	out_has org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder
+	[ "$(grep -F " log.retention.bytes " screen | wc -L)" -le 80 ]
+}
+
+@test "a narrow terminal gets the same columns, rows and names as a wide one" {
+	T=$T-with-a-name-that-is-wider-than-the-terminal
+	populate
+	for line in "topics describe $T" "groups list --topic $T" "groups describe $T" \
+		"configs describe $T --all" "configs set $T segment.ms=1h --dry-run"; do
+		read -ra words <<<"$line --timeout 60000"
+		width=500 at_terminal "${words[@]}"
+		wide=${output%%$'\n\n'*}
+		width=30 at_terminal "${words[@]}"
+		[ "${output%%$'\n\n'*}" = "$wide" ]
+	done
+}
+
+@test "with JSON, a terminal gets nothing else" {
+	populate
+	for json in --json --output=json; do
+		for line in "configs set $T segment.ms=${#json}h" \
+			"groups reset new${#json}$T -t $T --to-earliest --execute" \
+			"consumer $T --group new${#json}$T --max-messages 1"; do
+			read -ra words <<<"$line $json"
+			at_terminal "${words[@]}"
+			grep -v '^Processed' <<<"$output" | jq -e .
+		done
+	done
 }
 
 @test "an explicit --output prints the same as in a pipe" {
@@ -172,6 +198,7 @@ shows()
 				"$T 0 2,1 2 1 [0-9.]+ [KMi]*B [0-9.]+ [KM]iB"
 	}
 	wait_for 60 is_copying
+	width=30 is_copying
 
 	kavka topics create split --replica-assignment 3,1 --wait
 	kavka lab pause 3

@@ -2,12 +2,11 @@
 #include "cmd/cli/admin/config_words.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/terminal/confirm.h"
+#include "cmd/cli/terminal/interactive.h"
 
 #include "base/near.h"
 #include "client/guard/guard.h"
 #include "output/print.h"
-
-#include <unistd.h>
 
 #define TYPO_DISTANCE_MAX 2
 
@@ -72,5 +71,5 @@ int risks_warn(const struct run *run, struct client *client, const struct propos
 
 bool risks_notes_creation(const struct run *run)
 {
-	return !run->is_apache && !output_is_quiet() && isatty(STDERR_FILENO);
+	return !run->is_apache && interactive_stderr();
 }

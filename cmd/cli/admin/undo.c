@@ -3,6 +3,7 @@
 #include "cmd/cli/connection/setting_keys.h"
 #include "cmd/cli/connection/settings.h"
 #include "cmd/cli/process/state_dir.h"
+#include "cmd/cli/terminal/interactive.h"
 
 #include "base/clock.h"
 #include "base/redact.h"
@@ -32,7 +33,7 @@ void undo_init(struct undo *u, struct run *run, const struct cluster_args *clust
 
 	output_for_reader(run, output, &format);
 	*u = (struct undo){
-		.shows_line = !run->is_apache && !output_is_quiet() && isatty(STDERR_FILENO),
+		.shows_line = !run->is_apache && interactive_stderr(),
 		.shows_values = format == OUTPUT_TABLE,
 		.run = run,
 		.cluster = cluster,

@@ -17,7 +17,7 @@
 #include "base/text_list.h"
 
 struct undo {
-	bool shows_line;   /* stderr is a terminal, under kavka's name and without --quiet */
+	bool shows_line;   /* stderr is interactive, under kavka's name */
 	bool shows_values; /* stdout has the default view of a terminal, with old and new values */
 
 	/* private */

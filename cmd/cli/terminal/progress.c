@@ -1,5 +1,5 @@
 #include "cmd/cli/terminal/progress.h"
-#include "cmd/cli/output.h"
+#include "cmd/cli/terminal/interactive.h"
 
 #include "base/clock.h"
 #include "output/print.h"
@@ -16,7 +16,7 @@
 void progress_start(struct progress *p, const char *what, const char *unit, int64_t total)
 {
 	*p = (struct progress){.what = what, .unit = unit, .total = total,
-			       .is_on = !output_is_quiet() && isatty(STDERR_FILENO)};
+			       .is_on = interactive_stderr()};
 	p->base.at_ms = p->next_base.at_ms = clock_mono_ms();
 	p->redraw_ms = p->base.at_ms + PROGRESS_DELAY_MS;
 }

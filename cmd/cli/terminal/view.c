@@ -10,8 +10,7 @@
 #include <string.h>
 
 #define LABEL_WIDTH 12
-#define TRUNCATED_WIDTH_MIN ((size_t)12)
-#define WRAPPED_WIDTH_MIN ((size_t)19) /* the digits of INT64_MAX */
+#define NARROWED_WIDTH_MIN ((size_t)12)
 
 bool view_is_shown(const struct run *run, const struct output_args *args)
 {
@@ -68,56 +67,27 @@ static size_t view_excess_width(const struct grid *g)
 	return width - MIN(width, text_width_of_stdout());
 }
 
-/* Lays the table out with `count` columns, without the old column `omitted`. Gives the titles. */
-static const char **view_reshape(struct grid *g, unsigned count, unsigned omitted)
-{
-	const struct grid old = *g;
-	const char **titles = arena_array(g->arena, count, sizeof(*titles));
-
-	grid_init(g, old.arena, titles, count);
-	g->row_count = old.row_count;
-	g->cell_cap = g->row_count * count + 1;
-	g->cells = arena_array(g->arena, g->cell_cap, sizeof(*g->cells));
-	g->tones = arena_array(g->arena, g->cell_cap, sizeof(*g->tones));
-	for (unsigned to = 0; to < MIN(count, old.column_count); to++) {
-		unsigned from = to + (to >= omitted);
-
-		titles[to] = old.titles[from];
-		for (size_t row = 0; row < g->row_count; row++) {
-			*view_cell(g, row, to) = *view_cell(&old, row, from);
-			g->tones[row * count + to] = old.tones[row * old.column_count + from];
-		}
-	}
-	return titles;
-}
-
 void view_add_column(struct grid *g, const char *title, const char *const *cells)
 {
-	unsigned column = g->column_count;
+	const struct grid old = *g;
+	unsigned last = old.column_count;
+	const char **titles = arena_array(g->arena, last + 1, sizeof(*titles));
 
-	view_reshape(g, column + 1, column)[column] = title;
-	for (size_t row = 0; row < g->row_count; row++)
-		*view_cell(g, row, column) =
-			cells[row] ? escape_terminal_text(g->arena, cells[row]) : "unknown";
+	memcpy(titles, old.titles, last * sizeof(*titles));
+	titles[last] = title;
+	grid_init(g, old.arena, titles, last + 1);
+	for (size_t row = 0; row < old.row_count; row++) {
+		const char *texts[GRID_COLUMNS_MAX];
+
+		memcpy(texts, view_cell(&old, row, 0), last * sizeof(*texts));
+		texts[last] = cells[row] ? cells[row] : "unknown";
+		grid_row(g, texts);
+		for (unsigned i = 0; i < last; i++)
+			grid_tone(g, i, old.tones[row * last + i]);
+	}
 }
 
-void view_drop(struct grid *g, const char *title)
-{
-	if (view_excess_width(g) > 0)
-		view_reshape(g, g->column_count - 1, view_column(g, title));
-}
-
-void view_drop_uniform(struct grid *g, const char *title)
-{
-	unsigned column = view_column(g, title);
-
-	for (size_t row = 1; row < g->row_count; row++)
-		if (strcmp(*view_cell(g, row, column), *view_cell(g, 0, column)) != 0)
-			return;
-	view_drop(g, title);
-}
-
-/* Removes the middle, since member ids and topic names often differ only at their ends. */
+/* Removes the middle, since member ids often differ only at their ends. */
 static const char *view_shorten(struct arena *a, const char *text, size_t width)
 {
 	size_t head_len = (width - 3) / 2;
@@ -137,7 +107,7 @@ void view_truncate(struct grid *g, const char *title)
 	size_t width = view_column_width(g, column);
 
 	width -= MIN(width, view_excess_width(g));
-	width = MAX(width, TRUNCATED_WIDTH_MIN);
+	width = MAX(width, NARROWED_WIDTH_MIN);
 	for (size_t row = 0; row < g->row_count; row++) {
 		const char **cell = view_cell(g, row, column);
 
@@ -146,60 +116,53 @@ void view_truncate(struct grid *g, const char *title)
 	}
 }
 
-/* A cell may wrap after a comma, and a name that fits no line after a period. */
-static struct str view_next_item(const char *text, size_t width_max)
+/* A cell that overflows its column pushes the next one to the right. */
+static void view_print_row(const char *const *cells, const size_t *widths, unsigned count)
 {
-	size_t len = strcspn(text, ",");
-
-	if (len >= width_max)
-		len = strcspn(text, ".,");
-	return (struct str){text, len + (text[len] != '\0')};
-}
-
-/* `starts` has the position of each column. */
-static void view_print_row(const char *const *cells, const size_t *starts, unsigned count,
-			   size_t width_max)
-{
-	size_t pos = 0;
+	size_t pos = 0, column_pos = 0;
 
 	for (unsigned i = 0; i < count; i++) {
-		bool is_overrun = i > 0 && pos + 2 > starts[i];
+		size_t start = i == 0 ? 0 : MAX(pos + 2, column_pos);
 
-		for (const char *text = cells[i]; *text; is_overrun = false) {
-			const struct str item = view_next_item(text, width_max);
-			size_t width = text_width(item), start = MAX(pos, starts[i]);
-
-			if (is_overrun || (pos > 0 && start + width > width_max)) {
-				print_byte('\n');
-				pos = 0;
-				start = MIN(starts[i], width < width_max ? width_max - width : 0);
-			}
-			print_text("%*s%.*s", (int)(start - pos), "", STR(item));
-			pos = start + width;
-			text += item.len;
-		}
+		print_text("%*s%s", (int)(start - pos), "", cells[i]);
+		pos = start + text_width(str_of(cells[i]));
+		column_pos += widths[i] + 2;
 	}
 }
 
-void view_print_wrapped(const struct grid *g)
+void view_print_configs(struct grid *g)
 {
-	size_t excess = view_excess_width(g), width_max = text_width_of_stdout();
-	size_t widths[GRID_COLUMNS_MAX] = {0}, starts[GRID_COLUMNS_MAX] = {0};
+	unsigned name = view_column(g, "CONFIG"), value = view_column(g, "VALUE");
+	const char **units = arena_array(g->arena, g->row_count + 1, sizeof(*units));
+	size_t widths[GRID_COLUMNS_MAX] = {0};
+
+	for (size_t row = 0; row < g->row_count; row++) {
+		const char **cells = view_cell(g, row, 0);
+		const char *unit = view_config_unit(g->arena, cells[name], cells[value]);
+
+		units[row] = unit ? unit : "-";
+		if (!*cells[value])
+			cells[value] = "-";
+	}
+	view_add_column(g, "READABLE", units);
+
+	/* A few long names and values would otherwise make the terminal wrap every row. */
+	size_t excess = view_excess_width(g);
 
 	for (unsigned i = g->column_count; i-- > 0;) {
-		size_t width = view_column_width(g, i);
-		size_t spare = width - MIN(width, WRAPPED_WIDTH_MIN);
+		widths[i] = view_column_width(g, i);
+		if ((i == name || i == value) && widths[i] > NARROWED_WIDTH_MIN) {
+			size_t saved = MIN(widths[i] - NARROWED_WIDTH_MIN, excess);
 
-		widths[i] = width - MIN(spare, excess);
-		excess -= width - widths[i];
+			widths[i] -= saved;
+			excess -= saved;
+		}
 	}
-	for (unsigned i = 1; i < g->column_count; i++)
-		starts[i] = starts[i - 1] + widths[i - 1] + 2;
 	print_text("%s", tone_on(TONE_BOLD));
-	view_print_row(g->titles, starts, g->column_count, width_max);
+	view_print_row(g->titles, widths, g->column_count);
 	print_text("%s\n", tone_off());
 	for (size_t row = 0; row < g->row_count; row++) {
-		view_print_row(view_cell(g, row, 0), starts, g->column_count, width_max);
+		view_print_row(view_cell(g, row, 0), widths, g->column_count);
 		print_byte('\n');
 	}
 }
@@ -262,11 +225,4 @@ const char *view_config_unit(struct arena *a, const char *name, const char *valu
 	if (strcmp(suffix, ".ms") == 0)
 		return view_scale(a, number, times);
 	return strstr(name, ".bytes") ? view_scale(a, number, sizes) : NULL;
-}
-
-const char *view_config_value(struct arena *a, const char *name, const char *value)
-{
-	const char *unit = view_config_unit(a, name, value);
-
-	return unit ? arena_printf(a, "%s (%s)", value, unit) : value;
 }

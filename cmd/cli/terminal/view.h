@@ -1,5 +1,6 @@
-/* The default views at a terminal: a table that fits its width, and below it a summary, which
- * stays on the screen however long the table is. */
+/* The default views at a terminal: a table, and below it a summary, which stays on the screen
+ * however long the table is. Scripts read these tables too, through `ssh -t`, so at any width a row
+ * is one line, and a column keeps its position. */
 #ifndef KAVKA_CMD_CLI_TERMINAL_VIEW_H
 #define KAVKA_CMD_CLI_TERMINAL_VIEW_H
 
@@ -14,14 +15,11 @@ void view_note_skipped(const struct run *run, const struct glance *glance);
 
 /* Appends a column with a cell for each row. NULL is "unknown". */
 void view_add_column(struct grid *g, const char *title, const char *const *cells);
-/* These act only on a table that is wider than the terminal. The first removes a column, the second
- * does so if all its cells are equal, and the third truncates its cells. */
-void view_drop(struct grid *g, const char *title);
-void view_drop_uniform(struct grid *g, const char *title);
+/* Shortens the cells of a column if the table is wider than the terminal. Not for names that a
+ * command takes, such as those of topics and groups. */
 void view_truncate(struct grid *g, const char *title);
-/* Prints a left-justified table without truncating it. If it is too wide, its columns are narrowed,
- * and a row continues on the next line after a cell that overflows. */
-void view_print_wrapped(const struct grid *g);
+/* Prints a table that has the columns CONFIG and VALUE, and appends view_config_unit(). */
+void view_print_configs(struct grid *g);
 
 /* Prints a line of a summary, wrapped at spaces. NULL is "unknown". */
 void view_field(struct arena *a, const char *label, const char *text);
@@ -29,7 +27,5 @@ void view_field(struct arena *a, const char *label, const char *text);
 /* A config's value in the largest unit, such as "7d", "1 GiB" or, if rounded, "~1.0 MiB". NULL if
  * it is no duration or size, or reads no better that way. */
 const char *view_config_unit(struct arena *a, const char *name, const char *value);
-/* "604800000 (7d)", or the value alone. */
-const char *view_config_value(struct arena *a, const char *name, const char *value);
 
 #endif
