@@ -3,6 +3,7 @@
 #include "cmd/cli/process/daemon.h"
 #include "cmd/cli/process/registry_child.h"
 
+#include "base/home.h"
 #include "base/host_port.h"
 #include "base/os/allocator.h"
 #include "base/props.h"
@@ -278,6 +279,10 @@ static int broker_serve(struct run *run, const struct broker_args *args,
 	if (rc == 0 && props_get(merged, "authorizer.class.name"))
 		daemon_link_log(run, "kafka-authorizer");
 	broker_give_memory_back();
+	/* A failure shows when the log directory is opened. */
+	if (!options->config_file && !props_get(merged, "log.dirs") &&
+	    !props_get(merged, "log.dir"))
+		home_make_parents(home_data_dir(&run->arena), 0755, NULL);
 	if (rc == 0 && options->is_translated)
 		rc = broker_join(merged, options->config_file, err);
 	if (rc == 0 && args->registry)

@@ -1,5 +1,6 @@
 /* From a properties file and overrides to the first snapshot. */
 #include "config_int.h"
+#include "base/home.h"
 #include "config_support.h"
 #include "config_translated.h"
 
@@ -196,18 +197,6 @@ static int config_load_props(struct config_loader *l, const char *file, const st
 	return rc;
 }
 
-/* Where a broker without a file keeps its data. */
-static const char *config_no_file_dir(struct arena *arena)
-{
-	const char *data = getenv("XDG_DATA_HOME"), *home = getenv("HOME");
-
-	if (data && data[0] == '/')
-		return arena_printf(arena, "%s/kavka/data", data);
-	if (home && home[0] == '/')
-		return arena_printf(arena, "%s/.local/share/kavka/data", home);
-	return "./kavka-data";
-}
-
 /* Does `listeners` name the controller listener, or does this node not need one? */
 static bool config_no_file_complete(const struct config_layer *l)
 {
@@ -313,7 +302,7 @@ static void config_no_file(struct config *c)
 					 str_of(no_file_defaults[i][1]));
 	}
 	if (!l->texts[CONFIG_LOG_DIRS] && !l->texts[CONFIG_LOG_DIR])
-		l->texts[CONFIG_LOG_DIRS] = config_no_file_dir(&c->arena);
+		l->texts[CONFIG_LOG_DIRS] = home_data_dir(&c->arena);
 	if (!l->texts[CONFIG_CONTROLLER_QUORUM_VOTERS] &&
 	    !l->texts[CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS])
 		l->texts[CONFIG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS] =

@@ -2,6 +2,7 @@
 #include "lab/lab.h"
 
 #include "base/env.h"
+#include "base/home.h"
 #include "base/near.h"
 #include "base/order.h"
 #include "base/props.h"
@@ -29,13 +30,31 @@ const char *lab_home(struct arena *arena)
 	return home && *home ? arena_printf(arena, "%s/.local/state/kavka/labs", home) : NULL;
 }
 
+/* Creates lab_home() or its sibling, if `path` is in one: they belong to the owner of the home. */
+static int lab_make_shared_dir(struct arena *a, const char *path, struct err *err)
+{
+	const char *home = lab_home(a);
+	size_t len = home ? (size_t)(strrchr(home, '/') + 1 - home) : 0;
+	int rc;
+
+	if (!home || strncmp(path, home, len) != 0)
+		return 0;
+	rc = home_make_parents(home, 0777, err);
+	if (rc < 0)
+		return rc;
+	len += strcspn(path + len, "/");
+	return home_make_parents(arena_printf(a, "%.*s/", (int)len, path),
+				 path[len] ? 0777 : S_IRWXU, err);
+}
+
 int lab_make_dir(const char *path, struct err *err)
 {
 	struct arena a;
 	char *copy;
-	int rc = 0;
+	int rc;
 
 	arena_init(&a);
+	rc = lab_make_shared_dir(&a, path, err);
 	copy = arena_strdup(&a, path);
 	for (char *p = copy + 1; rc == 0; p++) {
 		char was = *p;

@@ -6,6 +6,7 @@
 #include "cmd/cli/terminal/interactive.h"
 
 #include "base/clock.h"
+#include "base/home.h"
 #include "base/redact.h"
 #include "base/rng.h"
 #include "output/escape.h"
@@ -13,7 +14,6 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
@@ -202,11 +202,11 @@ static int undo_file_is_own(const struct dirent *entry)
 
 static int undo_file_write(const char *path, const struct out *content)
 {
-	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	int fd = home_create(path);
 	int rc = 0;
 
 	if (fd < 0)
-		return -errno;
+		return fd;
 	for (size_t pos = 0; rc == 0 && pos < content->len;) {
 		ssize_t len = write(fd, content->data + pos, content->len - pos);
 

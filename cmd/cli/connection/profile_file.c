@@ -3,6 +3,7 @@
 #include "cmd/cli/connection/properties.h"
 
 #include "base/buf.h"
+#include "base/home.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/near.h"
@@ -423,20 +424,16 @@ int profiles_use(struct profiles *p, const char *name, struct err *err)
 
 /* ---- Saving ------------------------------------------------------------------------------- */
 
-/* Makes the directories of the file's path. */
-static int profiles_make_dirs(const char *path, struct err *err)
+/* Creates the file that will replace `path`. A file of root stays root's: it may hold secrets. */
+static int profiles_create(const char *tmp, const char *path)
 {
-	char *copy = xstrdup(path), *slash;
-	int rc = 0;
+	struct stat st;
+	int fd;
 
-	for (slash = strchr(copy + 1, '/'); slash && rc == 0; slash = strchr(slash + 1, '/')) {
-		*slash = '\0';
-		if (mkdir(copy, 0700) < 0 && errno != EEXIST)
-			rc = err_sys(err, -errno, "%s", copy);
-		*slash = '/';
-	}
-	free(copy);
-	return rc;
+	if (stat(path, &st) < 0 || st.st_uid != 0)
+		return home_create(tmp);
+	fd = open(tmp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	return fd < 0 ? -errno : fd;
 }
 
 static int profiles_write(int fd, const struct out *text)
@@ -458,14 +455,14 @@ int profiles_save(struct profiles *p, struct err *err)
 	const char *path = realpath(p->path, real) ? real : p->path;
 	char *tmp = xasprintf("%s.%ld", path, (long)getpid());
 	struct out text;
-	int rc = profiles_make_dirs(path, err), fd;
+	int rc = home_make_parents(path, 0700, err), fd;
 
 	out_init(&text, PROPS_FILE_BYTES_MAX);
 	for (size_t i = 0; i < p->count; i++)
 		out_printf(&text, "%s\n", p->lines[i]);
 	if (rc == 0) {
-		fd = open(tmp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-		rc = fd < 0 ? -errno : text.failed ? E_TOO_LARGE : profiles_write(fd, &text);
+		fd = profiles_create(tmp, path);
+		rc = fd < 0 ? fd : text.failed ? E_TOO_LARGE : profiles_write(fd, &text);
 		if (fd >= 0 && close(fd) < 0 && rc == 0)
 			rc = -errno;
 		if (rc == 0 && rename(tmp, path) < 0)

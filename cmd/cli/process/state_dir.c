@@ -1,10 +1,9 @@
 #include "cmd/cli/process/state_dir.h"
 
+#include "base/home.h"
 #include "base/mem.h"
 
 #include <stdlib.h>
-#include <string.h>
-#include <sys/stat.h>
 
 char *state_dir_path(const char *name)
 {
@@ -17,10 +16,6 @@ char *state_dir_path(const char *name)
 		path = xasprintf("%s/.local/state/kavka/%s", home, name);
 	else
 		return NULL;
-	for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
-		*slash = '\0';
-		(void)mkdir(path, 0700);
-		*slash = '/';
-	}
+	home_make_parents(path, 0700, NULL);
 	return path;
 }

@@ -4,6 +4,7 @@
 #include "cmd/cli/terminal/confirm.h"
 #include "cmd/cli/terminal/terminal.h"
 
+#include "base/home.h"
 #include "base/lazy.h"
 #include "base/mem.h"
 #include "base/order.h"
@@ -144,9 +145,11 @@ static void history_add(struct prompt *p, const char *line)
 	rl.using_history();
 	free(p->last);
 	p->last = xstrdup(line);
-	fd = p->history_path
-		     ? open(p->history_path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600)
-		     : -1;
+	if (!p->history_path)
+		return;
+	fd = home_create(p->history_path);
+	if (fd == -EEXIST)
+		fd = open(p->history_path, O_WRONLY | O_APPEND | O_CLOEXEC);
 	if (fd < 0)
 		return;
 	text = xasprintf("%s\n", line);

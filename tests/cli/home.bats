@@ -1,0 +1,82 @@
+#!/usr/bin/env bats
+# Root runs with another user's HOME, as under sudo -E.
+
+load common
+
+setup_file()
+{
+	# shellcheck disable=SC2119
+	suite_start
+}
+
+teardown_file()
+{
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+	install -d -o 54321 home || skip "needs root"
+	export HOME=$PWD/home
+	unset XDG_STATE_HOME XDG_CONFIG_HOME XDG_DATA_HOME
+}
+
+teardown()
+{
+	[ -z "${server:-}" ] || { kill "$server"; wait "$server" || true; }
+	[ ! -d home/.local/state/kavka/labs ] || kavka lab reset --quiet
+}
+
+kavka()
+{
+	timeout 120 "$KAVKA_BIN" "$@" 3>&-
+}
+
+# root_owns PATH: and nothing outside of it.
+root_owns()
+{
+	run -0 find home -uid 0 -prune
+	out "$1"
+}
+
+@test "home: saved offsets belong to the user" {
+	kavka topics create "$T" --wait -b "$BROKER"
+	kavka groups reset "$T" -t "$T" --to-latest --execute -b "$BROKER"
+	kavka groups delete "$T" -b "$BROKER"
+	ls home/.local/state/kavka/undo/*.csv
+	root_owns ""
+}
+
+@test "home: a prompt's history belongs to the user" {
+	kavka topics create "$T" --wait -b "$BROKER"
+	has_history() { grep -rqx tea home; }
+	mkfifo keys
+	TERM=xterm script -qec "exec '$KAVKA_BIN' producer $T -b $BROKER" /dev/null <>keys 3>&- &
+	server=$!
+	echo tea >keys
+	wait_for 60 has_history
+	root_owns ""
+}
+
+@test "home: the profiles belong to the user, unless they were root's" {
+	kavka profile add first -b "$BROKER"
+	kavka profile add second -b "$BROKER"
+	root_owns ""
+	chown 0 home/.config/kavka/config
+	kavka profile add third -b "$BROKER"
+	root_owns home/.config/kavka/config
+}
+
+@test "home: root owns only its broker's data" {
+	"$KAVKA_BIN" broker --listen PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0 3>&- &
+	server=$!
+	wait_for 60 test -d home/.local/share/kavka/data
+	root_owns home/.local/share/kavka/data
+}
+
+@test "home: root owns only its lab" {
+	kavka lab up 1 --port 0 --config kavka.shards=1
+	root_owns home/.local/state/kavka/labs/lab
+}
