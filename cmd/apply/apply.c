@@ -191,19 +191,6 @@ static int apply_load(struct apply *a, struct err *err)
 
 /* ---- The plan -------------------------------------------------------------------------------- */
 
-static void apply_warn_min_isr(const struct apply *a, const struct spec_change *change)
-{
-	for (size_t i = 0; i < change->config_count; i++) {
-		struct str value = str_dup(&a->run->arena, change->configs[i].after);
-
-		if (str_is(change->configs[i].name, "min.insync.replicas") && !str_is_null(value) &&
-		    change->topic->replication_factor != SPEC_UNSET)
-			config_warn_min_isr(a->run, change->topic->name,
-					    change->topic->replication_factor,
-					    strtoll(value.data, NULL, 10));
-	}
-}
-
 static void apply_print_notes(struct apply *a)
 {
 	if (!output_is_quiet())
@@ -218,12 +205,8 @@ static void apply_print_plan(struct apply *a, bool is_valid)
 
 	if (!a->args->json)
 		spec_plan_print(plan);
-	for (size_t i = 0; i < plan->change_count; i++) {
+	for (size_t i = 0; i < plan->change_count; i++)
 		counts[plan->changes[i].action]++;
-		if (plan->changes[i].section == SPEC_TOPICS &&
-		    plan->changes[i].action == SPEC_CREATE && !output_is_quiet())
-			apply_warn_min_isr(a, &plan->changes[i]);
-	}
 	if (!a->args->json && is_valid && plan->change_count == 0)
 		output_say("No changes.\n");
 	else if (!a->args->json && is_valid)
@@ -247,7 +230,7 @@ static void apply_propose(struct proposal *proposal, const struct spec_change *c
 
 	if (change->section == SPEC_ACLS && change->action == SPEC_CREATE)
 		proposal_add(proposal, (struct proposed){PROPOSE_ADD_ACL, .acl = change->acl});
-	if (change->section == SPEC_TOPICS && change->action != SPEC_CREATE) {
+	if (change->section == SPEC_TOPICS) {
 		type = CONFIG_RESOURCE_TOPIC;
 		name = change->topic->name;
 	} else if (change->section != SPEC_BROKERS || change->broker->id != SPEC_BROKER_DEFAULT) {
@@ -256,6 +239,17 @@ static void apply_propose(struct proposal *proposal, const struct spec_change *c
 	if (type == CONFIG_RESOURCE_TOPIC && change->action == SPEC_DELETE) {
 		proposal_add(proposal, (struct proposed){PROPOSE_DELETE_RECORDS, name,
 							 ALL_PARTITIONS, .number = -1});
+		return;
+	}
+	if (type == CONFIG_RESOURCE_TOPIC && change->action == SPEC_CREATE) {
+		struct proposed new = {PROPOSE_NEW_TOPIC, name,
+				       .number = change->topic->replication_factor};
+
+		for (size_t i = 0; i < change->config_count; i++) {
+			new.name = change->configs[i].name;
+			new.value = change->configs[i].after;
+			proposal_add(proposal, new);
+		}
 		return;
 	}
 	if (change->partitions_before > 0)

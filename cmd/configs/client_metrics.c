@@ -1,8 +1,8 @@
 /* client-metrics: manage client metrics subscriptions (kafka-client-metrics, KIP-714). A
  * subscription is a resource with three configs. */
+#include "cmd/cli/admin/config_undo.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
-#include "cmd/configs/configs_undo.h"
 
 #include "base/uuid.h"
 #include "client/admin/admin_configs.h"
@@ -151,9 +151,23 @@ static void subscription_json(const struct configs *c, struct str name, const ch
 	json_out_str(&j, "name", name);
 	if (result)
 		json_out_text(&j, "result", result);
-	configs_undo_json(c, &j, name);
+	config_undo_json(&c->alter, &j, name);
 	json_out_close(&j, '}');
 	print_byte('\n');
+}
+
+static void subscription_done(void *ctx, struct str name, const struct err *failure)
+{
+	struct configs *c = ctx;
+	bool is_deleted = c->alter.changes->deletes_entity;
+
+	if (failure)
+		c->failure = *failure;
+	else if (c->format == OUTPUT_JSON)
+		subscription_json(c, name, is_deleted ? "deleted" : "altered");
+	else
+		output_say("%s client metrics config for %.*s.\n",
+			   is_deleted ? "Deleted" : "Altered", STR(name));
 }
 
 static void change_add(struct changes *changes, const char *name, const char *value)
@@ -169,17 +183,11 @@ static int subscription_alter(void *ctx, struct err *err)
 	const struct client_metrics_args *args =
 		CONTAINER_OF(c->args, struct client_metrics_args, configs);
 	struct changes changes = {.items = arena_array(c->arena, 3, sizeof(struct change))};
-	int rc;
 
 	change_add(&changes, "interval.ms", args->interval);
 	change_add(&changes, "match", args->match);
 	change_add(&changes, "metrics", args->metrics);
-	rc = resource_alter(c, c->entities.names, 1, &changes, NULL, err);
-	if (rc == 0 && c->format == OUTPUT_JSON)
-		subscription_json(c, c->entities.names[0], "altered");
-	else if (rc == 0)
-		output_say("Altered client metrics config for %.*s.\n", STR(c->entities.names[0]));
-	return rc;
+	return config_alter_run(&c->alter, c->entities.names, 1, &changes, err);
 }
 
 static int subscription_warn_missing(struct configs *c, struct str name, struct err *err)
@@ -207,13 +215,7 @@ static int subscription_delete(void *ctx, struct err *err)
 	struct changes changes = {items, ARRAY_LEN(items), .deletes_entity = true};
 	int rc = c->run->is_apache ? 0 : subscription_warn_missing(c, c->entities.names[0], err);
 
-	if (rc == 0)
-		rc = resource_alter(c, c->entities.names, 1, &changes, NULL, err);
-	if (rc == 0 && c->format == OUTPUT_JSON)
-		subscription_json(c, c->entities.names[0], "deleted");
-	else if (rc == 0)
-		output_say("Deleted client metrics config for %.*s.\n", STR(c->entities.names[0]));
-	return rc;
+	return rc < 0 ? rc : config_alter_run(&c->alter, c->entities.names, 1, &changes, err);
 }
 
 static void subscription_print(struct configs *c, struct str name,
@@ -349,9 +351,19 @@ static int client_metrics_run(struct run *run, void *data)
 	if (rc < 0)
 		return client_metrics_failure(run, &err);
 	c.client = connection.client;
-	undo_init(&c.undo, run, &args->cluster, &args->output);
+	c.alter = (struct config_alter){run,
+					c.client,
+					c.arena,
+					&args->cluster,
+					&c.entities,
+					.has_json = c.format == OUTPUT_JSON,
+					.done = subscription_done,
+					.ctx = &c};
+	undo_init(&c.alter.undo, run, &args->cluster, &args->output);
 	rc = run->verb->act(&c, &err);
-	configs_undo_print(&c);
+	config_undo_print(&c.alter);
 	connect_close(&connection);
+	if (c.failure.code)
+		return client_metrics_failure(run, &c.failure);
 	return rc < 0 ? client_metrics_failure(run, &err) : EXIT_OK;
 }

@@ -1,9 +1,9 @@
 /* configs: describe and change configs and quotas (kafka-configs). */
+#include "cmd/cli/admin/config_undo.h"
 #include "cmd/cli/admin/topic_set.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/terminal/view.h"
 #include "cmd/configs/configs_int.h"
-#include "cmd/configs/configs_undo.h"
 #include "cmd/cli/connection/connect_zookeeper.h"
 
 #include "base/mem.h"
@@ -226,10 +226,29 @@ static void configs_said(const struct configs *c, struct str name, const struct 
 		}
 		if (c->is_visible_only)
 			json_out_bool(&j, "visibleOnly", true);
-		configs_undo_json(c, &j, name);
+		config_undo_json(&c->alter, &j, name);
 		json_out_close(&j, '}');
 		print_byte('\n');
 	}
+}
+
+/* Keeps the first failure for the exit status, and prints the others. */
+static void configs_alter_done(void *ctx, struct str name, const struct err *failure)
+{
+	struct configs *c = ctx;
+	struct err why;
+
+	if (!failure) {
+		configs_said(c, name, &c->changes);
+		return;
+	}
+	why = *failure;
+	if (c->alter.count > 1)
+		err_add(&why, why.code, "%.*s", STR(name));
+	if (c->failure.code)
+		print_error("%s: %s\n", c->run->name, err_message(&why));
+	else
+		c->failure = why;
 }
 
 static bool changes_may_lose_data(const struct changes *changes)
@@ -312,9 +331,7 @@ static int configs_alter(void *ctx, struct err *err)
 		return err_set(err, E_INVALID,
 			       "An entity name must be specified for every entity type");
 	if (c->entities.types[0]->resource)
-		return resource_alter(c, names, count, &c->changes, configs_said, err);
-	if (c->args->dry_run)
-		return err_set(err, E_USAGE, "--dry-run does not apply to quotas and credentials");
+		return config_alter_run(&c->alter, names, count, &c->changes, err);
 	rc = quota_alter(c, &c->changes, err);
 	if (rc == 0)
 		configs_said(c, names[0], &c->changes);
@@ -426,11 +443,15 @@ static int configs_run(struct run *run, void *data)
 	if (rc < 0)
 		return configs_failure(run, &err);
 	c.client = connection.client;
-	undo_init(&c.undo, run, &args->cluster, &args->output);
+	c.alter = (struct config_alter){run, c.client, c.arena, &args->cluster, &c.entities,
+					.is_dry_run = args->dry_run,
+					.has_json = c.format == OUTPUT_JSON,
+					.done = configs_alter_done, .ctx = &c};
+	undo_init(&c.alter.undo, run, &args->cluster, &args->output);
 	rc = run->verb->act(&c, &err);
-	configs_undo_print(&c);
+	config_undo_print(&c.alter);
 	connect_close(&connection);
-	if (rc < 0)
-		return configs_failure(run, &err);
+	if (rc < 0 || c.failure.code)
+		return configs_failure(run, rc < 0 ? &err : &c.failure);
 	return c.is_partial ? EXIT_PARTIAL : EXIT_OK;
 }

@@ -2,7 +2,7 @@
 #ifndef KAVKA_CMD_CONFIGS_INT_H
 #define KAVKA_CMD_CONFIGS_INT_H
 
-#include "cmd/cli/admin/undo.h"
+#include "cmd/cli/admin/config_alter.h"
 #include "cmd/cli/command.h"
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
@@ -25,37 +25,6 @@ struct configs_args {
 	struct opt_list delete_config;
 };
 
-/* A kind of thing with configs. */
-struct entity_type {
-	const char *plural; /* "topics", as --entity-type has it; without its s it is one */
-	enum config_resource resource; /* 0: it has quotas instead */
-	int8_t source;                 /* of its own values in DescribeConfigs */
-	const char *quota;             /* its name in quotas ("user"), and how they are printed */
-	const char *quota_text;
-	bool has_default; /* --entity-default means something */
-};
-
-#define ENTITIES_MAX 8
-
-/* Types and names as given; both lists are in the order of the command line and belong together by
- * position. The name "" is the default entity. */
-struct entities {
-	const struct entity_type *types[ENTITIES_MAX];
-	struct str names[ENTITIES_MAX];
-	unsigned type_count, name_count;
-};
-
-struct change {
-	struct str name, value;
-	bool is_delete;
-};
-
-struct changes {
-	struct change *items; /* deletions first */
-	size_t count;
-	bool deletes_entity; /* by naming all configs that it may have */
-};
-
 struct configs {
 	struct run *run;
 	const struct configs_args *args;
@@ -68,10 +37,8 @@ struct configs {
 	const char *password; /* of --password-file, once read: stdin cannot be read twice */
 	bool is_partial;      /* something could not be described, and was reported */
 	bool is_visible_only; /* ACLs keep a topic out of the selection */
-
-	struct undo undo;
-	struct entity_diff *diffs; /* sorted; see configs_undo.h */
-	size_t diff_count;
+	struct config_alter alter;
+	struct err failure; /* of the first entity that could not be altered */
 };
 
 /* ---- configs_entity.c --------------------------------------------------------------------- */
@@ -79,11 +46,6 @@ struct configs {
 /* Reads and checks which entities are meant. 0 or E_INVALID in Apache's words. */
 MUST_USE int entities_read(const struct run *run, const struct configs_args *args,
 			   struct entities *out, struct err *err);
-/* "topics" -> "topic": how many bytes of the plural. */
-static inline int entity_singular_len(const struct entity_type *t)
-{
-	return (int)strlen(t->plural) - 1;
-}
 /* By its plural; NULL: there is none. */
 const struct entity_type *entity_type_find(const char *plural);
 bool entities_have_type(const struct entities *e, const char *plural);
@@ -98,7 +60,7 @@ bool entities_have_default(const struct entities *e);
 MUST_USE int configs_changes(struct run *run, const struct configs_args *args, struct changes *out,
 			     struct err *err);
 
-/* ---- configs_resource.c, configs_alter.c, configs_quota.c, configs_scram.c ----------------- */
+/* ---- configs_resource.c, configs_quota.c, configs_scram.c ---------------------------------- */
 
 /* The name of a config source in the protocol: "DYNAMIC_TOPIC_CONFIG". */
 const char *config_source_name(int8_t source);
@@ -106,16 +68,8 @@ const char *config_source_name(int8_t source);
 /* All entities of the type, sorted; of brokers also their defaults, last. */
 MUST_USE int resource_list(struct configs *c, const struct entity_type *type, struct str **out,
 			   size_t *count, struct err *err);
-/* Sets `err` for the error code of a resource. */
-int resource_refused(const struct entity_type *type, int code, struct str message, struct err *err);
 /* `names` NULL: all entities of the type. */
 MUST_USE int resource_describe(struct configs *c, struct str *names, size_t count, struct err *err);
-/* Calls `done` (may be NULL) for each entity that was altered. Returns the first failure, and
- * prints any others. */
-typedef void resource_done_fn(const struct configs *c, struct str name,
-			      const struct changes *changes);
-MUST_USE int resource_alter(struct configs *c, const struct str *names, size_t count,
-			    const struct changes *changes, resource_done_fn *done, struct err *err);
 MUST_USE int quota_describe(struct configs *c, struct err *err);
 MUST_USE int quota_alter(struct configs *c, const struct changes *changes, struct err *err);
 MUST_USE int scram_describe(struct configs *c, struct err *err);

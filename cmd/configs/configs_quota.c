@@ -1,8 +1,8 @@
 /* Quotas of users, client ids and addresses. */
+#include "cmd/cli/admin/config_undo.h"
 #include "cmd/cli/argparse.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
-#include "cmd/configs/configs_undo.h"
 
 #include "base/mem.h"
 #include "base/units.h"
@@ -295,9 +295,13 @@ int quota_alter(struct configs *c, const struct changes *changes, struct err *er
 		for (size_t i = 0; i < changes->count; i++) {
 			if (!scram_is_mechanism(changes->items[i].name))
 				continue;
+			/* AlterUserScramCredentials cannot only validate. */
+			if (c->args->dry_run)
+				return err_set(err, E_USAGE,
+					       "--dry-run does not apply to credentials");
 			rc = scram_alter(c, changes, err);
 			if (rc == 0)
-				undo_cannot_restore(&c->undo, "any earlier password");
+				undo_cannot_restore(&c->alter.undo, "any earlier password");
 			return rc;
 		}
 	}
@@ -310,6 +314,7 @@ int quota_alter(struct configs *c, const struct changes *changes, struct err *er
 		rc = quota_check_deletions(old, changes, err);
 	if (rc < 0)
 		return rc;
+	request->validate_only = c->args->dry_run;
 	request->entries = entry;
 	request->entries_count = 1;
 	entry->entity =
@@ -333,6 +338,6 @@ int quota_alter(struct configs *c, const struct changes *changes, struct err *er
 					     response->entries[i].error_message);
 	}
 	if (rc == 0)
-		configs_undo_quotas(c, old, entry);
+		config_undo_quotas(&c->alter, old, entry);
 	return rc;
 }

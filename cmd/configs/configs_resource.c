@@ -31,20 +31,6 @@ const char *config_source_name(int8_t source)
 }
 
 /* An error of the broker. Of a kind of resource that it does not know it gives the number only. */
-int resource_refused(const struct entity_type *type, int code, struct str message, struct err *err)
-{
-	const char *release = type->resource == CONFIG_RESOURCE_GROUP            ? "4.0"
-			      : type->resource == CONFIG_RESOURCE_CLIENT_METRICS ? "3.7"
-										 : "2.4";
-	int rc = kafka_error_set(err, code, message);
-
-	if (code != KERR_INVALID_REQUEST || !strstr(err->text, "resource type"))
-		return rc;
-	return err_set(err, E_UNSUPPORTED,
-		       "the cluster has no configs of %s (Kafka %s and newer do)", type->plural,
-		       release);
-}
-
 /* ---- Which there are ---------------------------------------------------------------------- */
 
 struct names {

@@ -1,4 +1,5 @@
 /* topics --create and --alter. */
+#include "cmd/cli/admin/config_undo.h"
 #include "cmd/cli/admin/config_words.h"
 #include "cmd/cli/admin/risks.h"
 #include "cmd/cli/kafka_error.h"
@@ -7,7 +8,6 @@
 #include "base/java_string.h"
 #include "base/mem.h"
 #include "client/admin/admin.h"
-#include "client/admin/admin_alter.h"
 #include "client/admin/topics.h"
 #include "output/print.h"
 #include "pattern/filter.h"
@@ -84,8 +84,8 @@ int assignment_parse(struct arena *a, const char *text, struct assignment **out,
 }
 
 /* "name=value", blanks around both dropped. */
-static int create_config(const struct topics *t, const char *pair,
-			 struct create_topics_request_creatable_topic_config *out, struct err *err)
+static int create_config(const struct topics *t, const char *pair, struct change *out,
+			 struct err *err)
 {
 	const char *equals = strchr(pair, '=');
 	const char *end = pair + strlen(pair);
@@ -109,10 +109,8 @@ static int create_config(const struct topics *t, const char *pair,
 		return err_set(err, E_INVALID,
 			       "requirement failed: Invalid topic config: all configs "
 			       "to be added must be in the format \"key=val\".");
-	out->name = (struct str){pair, (size_t)(name_end - pair)};
-	out->value = (struct str){equals, (size_t)(end - equals)};
-	if (!is_strict)
-		out->value = config_number(t->arena, CONFIG_RESOURCE_TOPIC, out->name, out->value);
+	*out = (struct change){.name = {pair, (size_t)(name_end - pair)},
+			       .value = {equals, (size_t)(end - equals)}};
 	return 0;
 }
 
@@ -132,8 +130,15 @@ static int create_fill(struct topics *t, const char *name,
 	to->configs =
 		WIRE_ARRAY(a, create_topics_request_creatable_topic_config, args->configs.count);
 	to->configs_count = (int32_t)args->configs.count;
-	for (unsigned i = 0; rc == 0 && i < args->configs.count; i++)
-		rc = create_config(t, args->configs.items[i], &to->configs[i], err);
+	for (unsigned i = 0; rc == 0 && i < args->configs.count; i++) {
+		struct change c = {0};
+
+		rc = create_config(t, args->configs.items[i], &c, err);
+		if (rc == 0 && !t->policy.has_strict_config_syntax)
+			c.value = config_number(a, CONFIG_RESOURCE_TOPIC, c.name, c.value);
+		to->configs[i].name = c.name;
+		to->configs[i].value = c.value;
+	}
 	if (rc < 0 || !args->replica_assignment)
 		return rc;
 	rc = assignment_parse(a, args->replica_assignment, &assigned, &count, err);
@@ -170,17 +175,17 @@ static void create_warn(const struct topics *t)
 		print_error("%s\n", text);
 }
 
-/* Writes with acks=all would be refused from the first one on. */
-static void create_warn_min_isr(const struct topics *t,
-				const struct create_topics_response_creatable_topic_result *topic)
+/* The response has the effective replication factor and configs. */
+static void create_propose(struct proposal *proposal,
+			   const struct create_topics_response_creatable_topic_result *topic)
 {
-	for (int32_t i = 0; i < topic->configs_count && topic->replication_factor > 0; i++) {
+	for (int32_t i = 0; i < topic->configs_count; i++) {
 		const struct create_topics_response_creatable_topic_configs *c = &topic->configs[i];
 
-		if (str_is(c->name, "min.insync.replicas") && !str_is_null(c->value))
-			config_warn_min_isr(
-				t->run, topic->name, topic->replication_factor,
-				atoll(arena_strndup(t->arena, c->value.data, c->value.len)));
+		proposal_add(proposal, (struct proposed){
+			PROPOSE_NEW_TOPIC, topic->name, .number = topic->replication_factor,
+			.name = c->name, .value = c->value,
+			.is_inherited = c->config_source != CONFIG_SOURCE_TOPIC});
 	}
 }
 
@@ -211,7 +216,8 @@ static void create_explain(const struct topics *t,
 }
 
 static void create_take(struct topics *t, const struct create_topics_request *request,
-			const struct create_topics_response *response, struct topic_names *created)
+			const struct create_topics_response *response, struct topic_names *created,
+			struct proposal *proposal)
 {
 	const char *verb = t->args->dry_run ? "Would create" : "Created";
 
@@ -234,8 +240,7 @@ static void create_take(struct topics *t, const struct create_topics_request *re
 			continue;
 		}
 		created->items[created->count++] = topic->name;
-		if (!t->policy.omits_advice)
-			create_warn_min_isr(t, topic);
+		create_propose(proposal, topic);
 		topics_done(t, topic->name,
 			    arena_printf(t->arena, "%s topic %.*s.", verb, STR(topic->name)));
 	}
@@ -266,6 +271,7 @@ int topics_create(void *ctx, struct err *err)
 		client_create_topics_request(t->arena, args->topics.count, args->dry_run);
 	struct create_topics_response *response;
 	struct topic_names created = {0};
+	struct proposal proposal = {.arena = t->arena};
 	bool has_numbers = args->replica_assignment || (opt_given(t->run, "partitions") &&
 							opt_given(t->run, "replication-factor"));
 	struct call call = {.target = TO_CONTROLLER,
@@ -296,8 +302,10 @@ int topics_create(void *ctx, struct err *err)
 			       "Kafka 2.4 have no defaults for them");
 	created.items =
 		arena_array(t->arena, (size_t)response->topics_count + 1, sizeof(*created.items));
-	create_take(t, request, response, &created);
-	rc = topics_settle(t, &created, err);
+	create_take(t, request, response, &created, &proposal);
+	rc = risks_warn(t->run, t->client, &proposal, err);
+	if (rc == 0)
+		rc = topics_settle(t, &created, err);
 	return rc < 0 ? rc : topics_outcome(t, err);
 }
 
@@ -447,37 +455,42 @@ int topics_alter(struct topics *t, struct err *err)
 	return rc < 0 ? rc : topics_outcome(t, err);
 }
 
-/* The same changes for every topic. */
-static int alter_changes(struct topics *t, struct str topic, struct admin_alter *alter,
-			 struct proposal *proposal, struct err *err)
+static int alter_parse_configs(const struct topics *t, struct changes *out, struct err *err)
 {
 	const struct opt_list *set = &t->args->configs, *deleted = &t->args->deleted_configs;
+	int rc = 0;
 
-	for (unsigned i = 0; i < set->count; i++) {
-		struct create_topics_request_creatable_topic_config parsed = {0};
-		int rc = create_config(t, set->items[i], &parsed, err);
+	out->items = arena_array(t->arena, set->count + deleted->count, sizeof(*out->items));
+	for (unsigned i = 0; i < deleted->count; i++)
+		out->items[out->count++] =
+			(struct change){str_of(deleted->items[i]), .is_delete = true};
+	for (unsigned i = 0; rc == 0 && i < set->count; i++)
+		rc = create_config(t, set->items[i], &out->items[out->count++], err);
+	return rc;
+}
 
-		if (rc < 0)
-			return rc;
-		admin_alter_change(alter, CONFIG_SET, parsed.name, parsed.value);
-		risks_propose_config(proposal, CONFIG_RESOURCE_TOPIC, topic, parsed.name,
-				     parsed.value);
+static void alter_configs_done(void *ctx, struct str name, const struct err *failure)
+{
+	struct topics *t = ctx;
+	const char *verb = t->args->dry_run ? "Would update" : "Updated";
+
+	if (failure) {
+		topics_failed(t, name, failure);
+		return;
 	}
-	for (unsigned i = 0; i < deleted->count; i++) {
-		struct str name = str_of(deleted->items[i]);
-
-		admin_alter_change(alter, CONFIG_DELETE, name, STR_LIT(""));
-		risks_propose_config(proposal, CONFIG_RESOURCE_TOPIC, topic, name, STR_NULL);
-	}
-	return 0;
+	t->altered[t->done_count] = str_dup(t->arena, name);
+	topics_done(t, name, arena_printf(t->arena, "%s config for topic %.*s.", verb, STR(name)));
 }
 
 int topics_alter_configs(struct topics *t, struct err *err)
 {
-	struct admin_alter *alter = admin_alter_new(t->arena, t->args->dry_run);
-	const char *verb = t->args->dry_run ? "Would update" : "Updated";
-	struct incremental_alter_configs_response *response;
-	struct proposal proposal = {.arena = t->arena};
+	const struct entity_type type = {"topics", CONFIG_RESOURCE_TOPIC,
+					 .source = CONFIG_SOURCE_TOPIC};
+	const struct entities entities = {.types = {&type}, .type_count = 1};
+	struct config_alter alter = {t->run, t->client, t->arena, &t->args->cluster, &entities,
+				     .is_dry_run = t->args->dry_run, .to_controller = true,
+				     .done = alter_configs_done, .ctx = t};
+	struct changes changes = {0};
 	struct topic_names names;
 	int rc = topics_match(t, &names, NULL, err);
 
@@ -490,37 +503,18 @@ int topics_alter_configs(struct topics *t, struct err *err)
 	/* With --zookeeper, they also set the configs although the partitions are refused. */
 	if (opt_given(t->run, "partitions") && !t->args->cluster.zookeeper)
 		rc = alter_validate(t, &names, err);
+	if (rc == 0)
+		rc = alter_parse_configs(t, &changes, err);
 	if (rc < 0 || t->failed_count > 0)
 		return rc;
-	for (size_t i = 0; i < names.count && rc == 0; i++) {
-		admin_alter_resource(alter, CONFIG_RESOURCE_TOPIC, names.items[i]);
-		rc = alter_changes(t, names.items[i], alter, &proposal, err);
-	}
+	t->altered = arena_array(t->arena, names.count, sizeof(*t->altered));
+	undo_init(&alter.undo, t->run, &t->args->cluster, &t->args->output);
+	rc = config_alter_run(&alter, names.items, names.count, &changes, err);
+	if (t->done_count == names.count && !t->args->dry_run && opt_given(t->run, "partitions"))
+		undo_cannot_restore(&alter.undo, "the partition count");
+	config_undo_print(&alter);
 	if (rc == 0)
-		rc = risks_warn(t->run, t->client, &proposal, err);
-	if (rc == 0)
-		rc = admin_alter_send(alter, t->client, TO_CONTROLLER, &response, err);
-	if (rc < 0)
-		return rc;
-
-	struct topic_names altered = {
-		arena_array(t->arena, (size_t)response->responses_count, sizeof(struct str)), 0};
-
-	for (int32_t i = 0; i < response->responses_count; i++) {
-		struct str name = response->responses[i].resource_name;
-		struct err why = {0};
-
-		if (response->responses[i].error_code == KERR_NONE) {
-			altered.items[altered.count++] = name;
-			topics_done(t, name,
-				    arena_printf(t->arena, "%s config for topic %.*s.", verb,
-						 STR(name)));
-			continue;
-		}
-		kafka_error_set(&why, response->responses[i].error_code,
-				response->responses[i].error_message);
-		topics_failed(t, name, &why);
-	}
-	rc = topics_await_configs(t, &altered, &alter->request, err);
+		rc = topics_await_configs(t, &(struct topic_names){t->altered, t->done_count},
+					  &changes, err);
 	return rc < 0 ? rc : topics_outcome(t, err);
 }

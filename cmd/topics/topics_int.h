@@ -2,6 +2,7 @@
 #ifndef KAVKA_CMD_TOPICS_INT_H
 #define KAVKA_CMD_TOPICS_INT_H
 
+#include "cmd/cli/admin/config_alter.h"
 #include "cmd/cli/command.h"
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
@@ -72,6 +73,7 @@ struct topics {
 	unsigned done_count, failed_count;
 	struct err failed;
 	const char *unmatched; /* the --topic that failed the command by matching nothing */
+	struct str *altered;   /* the `done_count` topics whose configs were changed */
 	size_t matched_count; /* topics to alter or delete */
 	bool is_partial;      /* part of a listing could not be read, and was reported */
 	bool is_visible_only; /* ACLs keep a topic out of the selection */
@@ -114,10 +116,9 @@ void topics_suggest(struct topics *t, struct err *err);
 /* Waits until the topics have leaders for all partitions, or are deleted: with --wait on every
  * reachable broker (E_TIMEOUT), otherwise briefly on one. */
 MUST_USE int topics_settle(struct topics *t, const struct topic_names *names, struct err *err);
-/* With --wait, waits until every reachable broker shows the configs that `request` has changed. */
+/* With --wait, waits until every reachable broker shows the changes. */
 MUST_USE int topics_await_configs(struct topics *t, const struct topic_names *names,
-				  const struct incremental_alter_configs_request *request,
-				  struct err *err);
+				  const struct changes *changes, struct err *err);
 
 #define TOPICS_TIMEOUT_MS 60000
 

@@ -101,7 +101,7 @@ int topics_settle(struct topics *t, const struct topic_names *names, struct err 
 
 struct config_wait {
 	struct arena *arena;
-	const struct incremental_alter_configs_request *request; /* the same for each topic */
+	const struct changes *changes; /* the same for each topic */
 };
 
 static bool value_has_words(struct arena *a, const char *value, const char *words)
@@ -144,17 +144,14 @@ static bool configs_are_applied(void *ctx, const void *response)
 {
 	const struct describe_configs_response *described = response;
 	const struct config_wait *w = ctx;
-	const struct incremental_alter_configs_request_alter_configs_resource *changes =
-		w->request->resources;
 
 	for (int32_t i = 0; i < described->results_count; i++) {
 		const struct describe_configs_response_result *topic = &described->results[i];
 
-		for (int32_t n = 0; !topic->error_code && n < changes->configs_count; n++) {
-			bool is_set = changes->configs[n].config_operation == CONFIG_SET;
+		for (size_t n = 0; !topic->error_code && n < w->changes->count; n++) {
+			const struct change *change = &w->changes->items[n];
 
-			if (!config_is_applied(w->arena, topic, changes->configs[n].name,
-					       is_set ? changes->configs[n].value : STR_NULL))
+			if (!config_is_applied(w->arena, topic, change->name, change->value))
 				return false;
 		}
 	}
@@ -162,11 +159,11 @@ static bool configs_are_applied(void *ctx, const void *response)
 }
 
 int topics_await_configs(struct topics *t, const struct topic_names *names,
-			 const struct incremental_alter_configs_request *request, struct err *err)
+			 const struct changes *changes, struct err *err)
 {
 	const struct config_query query = {
 		.type = CONFIG_RESOURCE_TOPIC, .names = names->items, .count = names->count};
-	struct config_wait w = {t->arena, request};
+	struct config_wait w = {t->arena, changes};
 	const struct admin_await await = {API_DESCRIBE_CONFIGS,
 					  admin_configs_request(t->arena, &query),
 					  configs_are_applied, &w, topics_timeout_ms(t->args)};

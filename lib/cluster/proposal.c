@@ -4,6 +4,7 @@
 #include "output/size_text.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 static const char *const risk_texts[RISK_COUNT] = {
@@ -71,6 +72,8 @@ const char *risks_text(const struct risks *risks, enum risk risk, struct arena *
 
 bool risks_is_harm(const struct risks *risks, enum risk risk)
 {
+	if (risks->is_of_new_topics[risk])
+		return false;
 	/* A missing permission would otherwise cause a question at every change. */
 	return risk < RISK_UNCHECKED || (risk == RISK_UNCHECKED && risks->has_outage);
 }
@@ -80,6 +83,8 @@ void proposal_add(struct proposal *p, struct proposed change)
 	const struct proposed *old = p->changes;
 
 	if (change.kind == PROPOSE_CONFIG && topic_key_of(change.name) >= TOPIC_LEADER_THROTTLE)
+		return;
+	if (change.kind == PROPOSE_NEW_TOPIC && topic_key_of(change.name) != TOPIC_MIN_ISR)
 		return;
 	if (p->count == p->cap) {
 		p->cap = 2 * p->cap + 1;
@@ -282,6 +287,40 @@ static void compare_policy(struct comparison *c, const struct cluster_topic *bef
 		tally_add(&c->risks->of[RISK_EXPIRY], c->arena, "%.*s", STR(after->name));
 }
 
+/* Returns the risk that it has added, or RISK_COUNT. */
+static enum risk judge_spare_replicas(struct str topic, int32_t factor, int64_t min_isr,
+				      struct arena *arena, struct risks *out)
+{
+	if (factor < min_isr) {
+		tally_add(&out->of[RISK_BELOW_MIN_ISR], arena,
+			  "then %.*s has %d replica%s, but min.insync.replicas is %" PRId64,
+			  STR(topic), factor, factor == 1 ? "" : "s", min_isr);
+		return RISK_BELOW_MIN_ISR;
+	}
+	if (factor > min_isr || factor == 1)
+		return RISK_COUNT;
+	tally_add(&out->of[RISK_NO_SPARE], arena, "%.*s", STR(topic));
+	return RISK_NO_SPARE;
+}
+
+void proposal_judge_new_topic(const struct proposed *change, struct arena *arena, struct risks *out)
+{
+	if (change->number <= 0 || str_is_null(change->value))
+		return;
+
+	int64_t min_isr = strtoll(str_dup(arena, change->value).data, NULL, 10);
+
+	/* With such defaults, every creation would warn. */
+	if (change->is_inherited && min_isr == change->number)
+		return;
+
+	enum risk risk =
+		judge_spare_replicas(change->topic, (int32_t)change->number, min_isr, arena, out);
+
+	if (risk != RISK_COUNT && out->of[risk].count == 1)
+		out->is_of_new_topics[risk] = true;
+}
+
 static void compare_topic(struct comparison *c, const struct cluster_topic *before,
 			  const struct cluster_topic *after)
 {
@@ -301,12 +340,7 @@ static void compare_topic(struct comparison *c, const struct cluster_topic *befo
 		if (new.count - min_isr < old.count - was->min_isr)
 			factor = MIN(factor, new.count);
 	}
-	if (factor < min_isr)
-		tally_add(&c->risks->of[RISK_BELOW_MIN_ISR], c->arena,
-			  "then %.*s has %d replica%s, but min.insync.replicas is %" PRId64,
-			  STR(after->name), factor, factor == 1 ? "" : "s", min_isr);
-	else if (factor == min_isr && factor > 1)
-		tally_add(&c->risks->of[RISK_NO_SPARE], c->arena, "%.*s", STR(after->name));
+	judge_spare_replicas(after->name, factor, min_isr, c->arena, c->risks);
 }
 
 /* Replicas that leave a broker are not subtracted: they may be the last to move. */

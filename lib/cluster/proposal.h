@@ -30,6 +30,7 @@ enum proposed_kind {
 	PROPOSE_STOP,       /* `brokers`; also reports partitions that are unavailable already */
 	/* Of the rest of the cluster. These are judged without the state of its topics. */
 	PROPOSE_OVERRIDE,          /* the config `name` of `owner`, as it is sent */
+	PROPOSE_NEW_TOPIC,         /* with `number` replicas (negative: unknown), once per config */
 	PROPOSE_ADD_ACL,           /* `acl` */
 	PROPOSE_SET_CREDENTIAL,    /* of the user `owner`, for the SCRAM mechanism `name` */
 	PROPOSE_DELETE_CREDENTIAL, /* likewise */
@@ -45,6 +46,7 @@ struct proposed {
 	int64_t number;
 	struct str name, value; /* of a config; a null value removes it */
 	bool appends;           /* the value to a list */
+	bool is_inherited;      /* a new topic gets the value from the brokers */
 	const char *meant;      /* the likely name, if `name` is no config of that resource */
 	enum config_resource owner_type;
 	struct str owner;
@@ -89,7 +91,9 @@ enum risk {
 
 struct risks {
 	struct tally of[RISK_COUNT];
-	bool has_outage; /* RISK_UNCHECKED has a cause other than a refusal */
+	bool is_of_new_topics[RISK_COUNT]; /* only, so nothing that works now is harmed */
+	bool keeps_retention; /* no topic gets a lower effective limit, or becomes compacted */
+	bool has_outage;      /* RISK_UNCHECKED has a cause other than a refusal */
 };
 
 /* Ignores a config that cannot cause a risk. */
@@ -111,6 +115,10 @@ void proposal_find_losses(struct losses *l, struct client *c, struct call *const
  * unknown. A null `value` removes the override. */
 bool proposal_config_may_delete(struct str name, struct str value);
 
+/* Whether a config of a checked proposal makes brokers delete records sooner. The effective values
+ * are NULL if they are unknown. */
+bool risks_config_deletes(const struct risks *risks, struct str name, const char *before,
+			  const char *after);
 /* Whether the risk is a reason to ask before the change. */
 bool risks_is_harm(const struct risks *risks, enum risk risk);
 /* "partitions would span fewer racks: orders-0, orders-1"; NULL if there is no such risk. */

@@ -253,7 +253,16 @@ static int check_topics(const struct proposal *p, struct client *client, struct 
 	c.after = proposal_compare(p, &c.before, out);
 	if (rc == 0 && (needs & STATE_OFFSETS) && !c.before.has_outage)
 		rc = check_unread(&c, &out->of[RISK_UNREAD], err);
-	return rc < 0 ? rc : check_completeness(&c, !names, err);
+	if (rc == 0)
+		rc = check_completeness(&c, !names, err);
+
+	bool has_all_topics = names ? (size_t)c.before.topic_count == name_count
+				    : out->of[RISK_UNCHECKED].count == 0;
+
+	out->keeps_retention = rc == 0 && has_all_topics;
+	for (int32_t i = 0; i < c.before.topic_count; i++)
+		out->keeps_retention &= retention_is_kept(&c.before.topics[i], &c.after.topics[i]);
+	return rc;
 }
 
 /* The remaining voters must commit the removal, and everything after it (KIP-853). */
@@ -319,6 +328,7 @@ int proposal_check(const struct proposal *p, struct client *client, struct risks
 		const struct proposed *change = &p->changes[i];
 
 		switch (change->kind) {
+		case PROPOSE_NEW_TOPIC: proposal_judge_new_topic(change, p->arena, out); break;
 		case PROPOSE_ADD_ACL: proposal_judge_acl(change->acl, p->arena, out); break;
 		case PROPOSE_SET_CREDENTIAL:
 		case PROPOSE_DELETE_CREDENTIAL:

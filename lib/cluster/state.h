@@ -131,4 +131,8 @@ void cluster_topic_set(struct cluster_topic *t, enum topic_key key, struct topic
 /* -1 if the value is unknown or not a number. */
 int64_t cluster_topic_number(const struct cluster_topic *t, enum topic_key key);
 
+/* The milliseconds that apply on a broker without log.retention.ms; NULL if they are unknown. */
+const char *cluster_default_retention(struct arena *arena,
+				      const struct describe_configs_response_result *broker);
+
 #endif

@@ -96,23 +96,30 @@ static struct call state_retention_call(const struct cluster_state *s)
 	};
 }
 
-static void state_add_retention(struct cluster_state *s, const struct describe_configs_response *r)
+const char *cluster_default_retention(struct arena *arena,
+				      const struct describe_configs_response_result *broker)
 {
-	for (size_t i = 0; r->results_count == 1 && i < ARRAY_LEN(retention_defaults); i++) {
-		struct str value =
-			admin_configs_value(r->results, str_of(retention_defaults[i].name));
+	for (size_t i = 0; i < ARRAY_LEN(retention_defaults); i++) {
+		struct str value = admin_configs_value(broker, str_of(retention_defaults[i].name));
 
 		if (str_is_null(value))
 			continue;
 
-		int32_t count = (int32_t)strtol(str_dup(s->arena, value).data, NULL, 10);
-		const char *fallback =
-			arena_printf(s->arena, "%" PRId64, count * retention_defaults[i].unit_ms);
+		int32_t count = (int32_t)strtol(str_dup(arena, value).data, NULL, 10);
 
-		for (struct cluster_topic *t = s->topics; t < s->topics + s->topic_count; t++)
-			if (!t->configs[TOPIC_RETENTION_MS].fallback)
-				t->configs[TOPIC_RETENTION_MS].fallback = fallback;
+		return arena_printf(arena, "%" PRId64, count * retention_defaults[i].unit_ms);
 	}
+	return NULL;
+}
+
+static void state_add_retention(struct cluster_state *s, const struct describe_configs_response *r)
+{
+	const char *fallback =
+		r->results_count == 1 ? cluster_default_retention(s->arena, r->results) : NULL;
+
+	for (int32_t i = 0; i < s->topic_count; i++)
+		if (!s->topics[i].configs[TOPIC_RETENTION_MS].fallback)
+			s->topics[i].configs[TOPIC_RETENTION_MS].fallback = fallback;
 }
 
 static void configs_check(const struct describe_configs_response *r, struct fact *fact)

@@ -164,7 +164,7 @@ is_literal()
 	run ! k configs set "$T.*" retention.ms=soon --dry-run
 	out_has "$T-eu: "
 	out_has "$T.eu: "
-	run -2 k configs set --user alice producer_byte_rate=1MB --dry-run
+	run -0 k configs set --user alice producer_byte_rate=1MB --dry-run
 	k configs set "$T-eu" segment.ms=1h
 	wait_for 20 has_overrides "$T-eu" segment.ms=3600000
 }

@@ -182,6 +182,7 @@ cleanup.policy   compact,delete  delete"
 	entity=("$T.*")
 	reverts configs configs set "$T.*" retention.ms=1d cleanup.policy=delete
 	out_has "Cannot restore: records that the new configs delete."
+	squeezed "^cleanup.policy compact,delete delete $T-b"
 	reverts configs configs set "$T" retention.ms=700d
 	[[ "$output" != *Cannot* ]]
 	typed configs unset "$T" retention.ms
@@ -224,6 +225,18 @@ cleanup.policy   compact,delete  delete"
 	squeezed "segment.ms unknown 7200000"
 	out_has "Cannot restore: the old segment.ms, which could not be read."
 	[ -z "$line" ]
+}
+
+@test "undo: a dry run of quotas validates and shows them, and changes nothing" {
+	entity=(--user "$T")
+	kavka configs set "${entity[@]}" producer_byte_rate=1000
+	typed configs set "${entity[@]}" producer_byte_rate=2000 --dry-run
+	expect 0
+	squeezed "producer_byte_rate 1000 2000"
+	[ -z "$line" ]
+	run -1 kavka configs set "${entity[@]}" producer_byte_rate=-1 --dry-run
+	run -2 kavka configs set "${entity[@]}" 'SCRAM-SHA-256=[password=secret]' --dry-run
+	[ "$(configs | jq '.quotas.producer_byte_rate == 1000')" = true ]
 }
 
 @test "undo: quotas return" {

@@ -13,7 +13,7 @@ from harness import KAVKA, WAIT_S, execute, wait_for, within
 from question import EXIT_PARTIAL, expect
 
 COMMANDS = ("groups reset", "groups delete", "groups delete-offsets", "streams-reset",
-            "configs alter", "configs unset")
+            "configs alter", "configs unset", "topics alter")
 
 
 def read_terminal(fd):

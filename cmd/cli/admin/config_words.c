@@ -1,5 +1,4 @@
 #include "cmd/cli/admin/config_words.h"
-#include "cmd/cli/output.h"
 
 #include "base/near.h"
 #include "base/units.h"
@@ -78,13 +77,4 @@ struct str config_number(struct arena *a, enum config_resource resource, struct 
 	if (!*unit && strtod(text, NULL) > (double)number)
 		return value;
 	return str_of(arena_printf(a, "%" PRId64, number));
-}
-
-void config_warn_min_isr(const struct run *run, struct str topic, int replicas, int64_t min_isr)
-{
-	if (min_isr > replicas)
-		output_warn(run,
-			    "%.*s has %d replica%s, but min.insync.replicas is %" PRId64
-			    ": acks=all needs every replica, and older brokers refuse it",
-			    STR(topic), replicas, replicas == 1 ? "" : "s", min_isr);
 }

@@ -5,8 +5,6 @@
 
 #include "config/config.h"
 
-struct run;
-
 /* The topic config whose default is this broker config, or NULL. */
 const char *config_of_topics(struct str broker_config);
 
@@ -20,8 +18,5 @@ const char *config_meant(enum config_resource resource, struct str name);
  * retention deletes records. */
 struct str config_number(struct arena *a, enum config_resource resource, struct str name,
 			 struct str value);
-
-/* Warns of a topic that has fewer replicas than its min.insync.replicas. */
-void config_warn_min_isr(const struct run *run, struct str topic, int replicas, int64_t min_isr);
 
 #endif

@@ -49,21 +49,28 @@ int risks_warn(const struct run *run, struct client *client, const struct propos
 {
 	struct risks risks;
 
+	return risks_check(run, client, proposal, &risks, err);
+}
+
+int risks_check(const struct run *run, struct client *client, const struct proposal *proposal,
+		struct risks *risks, struct err *err)
+{
+	*risks = (struct risks){0};
 	if (run->is_apache)
 		return 0;
 
-	int rc = proposal_check(proposal, client, &risks, err);
+	int rc = proposal_check(proposal, client, risks, err);
 
 	if (rc == E_UNREACHABLE || rc == E_TIMEOUT || rc == E_AUTH || rc == E_INTERRUPTED)
 		return rc;
 	*err = (struct err){0};
 	for (enum risk risk = 0; risk < RISK_COUNT; risk++) {
-		const char *text = risks_text(&risks, risk, proposal->arena);
+		const char *text = risks_text(risks, risk, proposal->arena);
 
 		if (!text)
 			continue;
 		output_warn(run, "%s", text);
-		if (risks_is_harm(&risks, risk) && confirm_is_possible())
+		if (risks_is_harm(risks, risk) && confirm_is_possible())
 			guard_add_warning(client);
 	}
 	return 0;

@@ -1,8 +1,8 @@
 /* The values that a change of configs or quotas replaces: shown, and turned into an undo. */
-#ifndef KAVKA_CMD_CONFIGS_CONFIGS_UNDO_H
-#define KAVKA_CMD_CONFIGS_CONFIGS_UNDO_H
+#ifndef KAVKA_CMD_CLI_ADMIN_CONFIG_UNDO_H
+#define KAVKA_CMD_CLI_ADMIN_CONFIG_UNDO_H
 
-#include "cmd/configs/configs_int.h"
+#include "cmd/cli/admin/config_alter.h"
 
 #include "output/json_out.h"
 
@@ -24,19 +24,16 @@ struct entity_diff {
 
 /* Before the change: fills c->diffs, if they will be shown. 0 or E_INTERRUPTED: any other failure
  * leaves the old values unknown. */
-MUST_USE int
-configs_undo_read(struct configs *c, const struct str *names, size_t count,
-		  const struct incremental_alter_configs_request_alterable_config *operations,
-		  size_t operation_count, struct err *err);
+MUST_USE int config_undo_read(struct config_alter *c, struct err *err);
 /* The cluster has accepted the change of this entity, or its dry run. */
-void configs_undo_accept(struct configs *c, struct str name);
+void config_undo_accept(struct config_alter *c, struct str name);
 /* Both steps for an accepted change of quotas. */
-void configs_undo_quotas(struct configs *c, const struct describe_client_quotas_response *old,
-			 const struct alter_client_quotas_request_entry_data *change);
+void config_undo_quotas(struct config_alter *c, const struct describe_client_quotas_response *old,
+			const struct alter_client_quotas_request_entry_data *change);
 
 /* Adds the member "old". */
-void configs_undo_json(const struct configs *c, struct json_out *j, struct str name);
+void config_undo_json(const struct config_alter *c, struct json_out *j, struct str name);
 /* At a terminal, prints the old and new values of the accepted changes, and their undo. */
-void configs_undo_print(struct configs *c);
+void config_undo_print(struct config_alter *c);
 
 #endif

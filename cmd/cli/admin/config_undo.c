@@ -1,11 +1,11 @@
-#include "cmd/configs/configs_undo.h"
+#include "cmd/cli/admin/config_undo.h"
 
 #include "cmd/cli/connection/properties.h"
 
 #include "base/redact.h"
-#include "client/admin/admin_alter.h"
 #include "client/admin/admin_configs.h"
 #include "cluster/proposal.h"
+#include "config/config.h"
 #include "output/escape.h"
 
 #include <stdlib.h>
@@ -13,10 +13,9 @@
 
 /* ---- The old values -------------------------------------------------------------------------- */
 
-static bool diffs_are_shown(const struct configs *c)
+static bool diffs_are_shown(const struct config_alter *c)
 {
-	return c->undo.shows_line || c->undo.shows_values ||
-	       (c->format == OUTPUT_JSON && !c->run->is_apache);
+	return c->undo.shows_line || c->undo.shows_values || (c->has_json && !c->run->is_apache);
 }
 
 /* `own_source` is that of the entity's own values. */
@@ -42,45 +41,47 @@ static void diff_set_old(struct arena *a, struct config_diff *d, int own_source,
 		d->old_value = d->is_sensitive ? STR_LIT(REDACTED) : str_dup(a, config->value);
 		d->inherited = str_of(admin_configs_fallback(a, config));
 	}
+	if (str_is_null(d->inherited) && str_is(d->name, "log.retention.ms"))
+		d->inherited = str_of(cluster_default_retention(a, result));
 }
 
-static struct config_diff
-diff_of_operation(struct arena *a, enum config_resource resource,
-		  const struct incremental_alter_configs_request_alterable_config *operation)
+static struct config_diff diff_of_change(struct arena *a, enum config_resource resource,
+					 const struct change *change)
 {
-	const struct config_def *def = config_def_find(resource, operation->name);
-	struct config_diff d = {.name = str_dup(a, operation->name)};
+	const struct config_def *def = config_def_find(resource, change->name);
+	struct config_diff d = {.name = str_dup(a, change->name),
+				.new_value = str_dup(a, change->value)};
 
-	if (operation->config_operation != CONFIG_DELETE)
-		d.new_value = str_dup(a, operation->value);
 	/* Brokers, too, hide the values of keys that they do not know. */
 	d.is_sensitive = def ? config_def_is_sensitive(def) : resource == CONFIG_RESOURCE_BROKER;
 	return d;
 }
 
-int configs_undo_read(struct configs *c, const struct str *names, size_t count,
-		      const struct incremental_alter_configs_request_alterable_config *operations,
-		      size_t operation_count, struct err *err)
+int config_undo_read(struct config_alter *c, struct err *err)
 {
-	const struct entity_type *type = c->entities.types[0];
-	struct config_diff *blank = arena_array(c->arena, operation_count + 1, sizeof(*blank));
-	struct str *keys = arena_array(c->arena, operation_count + 1, sizeof(*keys));
+	const struct str *names = c->names;
+	size_t count = c->count, change_count = c->changes->count;
+	const struct entity_type *type = c->entities->types[0];
+	struct config_diff *blank = arena_array(c->arena, change_count + 1, sizeof(*blank));
+	struct str *keys = arena_array(c->arena, change_count + 1, sizeof(*keys));
+	bool is_broker = type->resource == CONFIG_RESOURCE_BROKER;
 	const struct config_query query = {
 		.type = type->resource,
 		.names = names,
 		.count = count,
-		.keys = keys,
-		.key_count = operation_count,
+		/* All of a broker's, since log.retention.ms falls back to other keys. */
+		.keys = is_broker ? NULL : keys,
+		.key_count = is_broker ? 0 : change_count,
 		.with_synonyms = true,
 	};
 	struct config_stream stream;
 	struct admin_batch batch;
 	int rc = 0;
 
-	if (!diffs_are_shown(c) || operation_count == 0)
+	if (!diffs_are_shown(c) || change_count == 0)
 		return 0;
-	for (size_t i = 0; i < operation_count; i++) {
-		blank[i] = diff_of_operation(c->arena, type->resource, &operations[i]);
+	for (size_t i = 0; i < change_count; i++) {
+		blank[i] = diff_of_change(c->arena, type->resource, &c->changes->items[i]);
 		keys[i] = blank[i].name;
 	}
 	c->diffs = arena_array(c->arena, count + 1, sizeof(*c->diffs));
@@ -93,8 +94,8 @@ int configs_undo_read(struct configs *c, const struct str *names, size_t count,
 		struct err ignored = {0};
 
 		entity->name = names[i];
-		entity->configs = arena_memdup(c->arena, blank, operation_count * sizeof(*blank));
-		entity->count = operation_count;
+		entity->configs = arena_memdup(c->arena, blank, change_count * sizeof(*blank));
+		entity->count = change_count;
 		rc = admin_configs_next(&stream, &result, &ignored);
 		if (rc < 0 || result->error_code != KERR_NONE)
 			continue;
@@ -106,14 +107,14 @@ int configs_undo_read(struct configs *c, const struct str *names, size_t count,
 	return rc == E_INTERRUPTED ? err_set(err, rc, "%s", err_text(rc)) : 0;
 }
 
-static struct entity_diff *diffs_find(const struct configs *c, struct str name)
+static struct entity_diff *diffs_find(const struct config_alter *c, struct str name)
 {
 	if (c->diff_count == 0)
 		return NULL;
 	return bsearch(&name, c->diffs, c->diff_count, sizeof(*c->diffs), str_order);
 }
 
-void configs_undo_accept(struct configs *c, struct str name)
+void config_undo_accept(struct config_alter *c, struct str name)
 {
 	struct entity_diff *entity = diffs_find(c, name);
 
@@ -129,15 +130,15 @@ static struct str quota_text(struct arena *a, double value)
 	return str_of(strtod(text, NULL) == value ? text : arena_printf(a, "%.17g", value));
 }
 
-void configs_undo_quotas(struct configs *c, const struct describe_client_quotas_response *old,
-			 const struct alter_client_quotas_request_entry_data *change)
+void config_undo_quotas(struct config_alter *c, const struct describe_client_quotas_response *old,
+			const struct alter_client_quotas_request_entry_data *change)
 {
 	if (!diffs_are_shown(c))
 		return;
 	c->diffs = arena_alloc(c->arena, sizeof(*c->diffs));
 	c->diff_count = 1;
 	*c->diffs = (struct entity_diff){
-		.name = c->entities.names[0],
+		.name = c->entities->names[0],
 		.configs = arena_array(c->arena, (size_t)change->ops_count + 1,
 				       sizeof(struct config_diff)),
 		.count = (size_t)change->ops_count,
@@ -163,25 +164,11 @@ static bool values_eq(struct str a, struct str b)
 	return str_is_null(a) == str_is_null(b) && str_eq(a, b);
 }
 
-static bool diff_may_delete_records(const struct config_diff *d)
+/* Whether the config has changed and can be changed back. Reports what is lost. */
+static bool revert_check(struct config_alter *c, const struct config_diff *d)
 {
 	struct str before = str_is_null(d->old_value) ? d->inherited : d->old_value;
 	struct str after = str_is_null(d->new_value) ? d->inherited : d->new_value;
-
-	if (!proposal_config_may_delete(d->name, after))
-		return false;
-	if (str_is_null(before) || str_is_null(after))
-		return true;
-
-	long long limit = strtoll(before.data, NULL, 10);
-	bool is_raised = limit > 0 && strtoll(after.data, NULL, 10) > limit;
-
-	return !is_raised && !str_eq(before, after);
-}
-
-/* Whether the config has changed and can be changed back. Reports what is lost. */
-static bool revert_check(struct configs *c, const struct config_diff *d)
-{
 	const char *obstacle = NULL;
 
 	if (!d->is_known)
@@ -193,12 +180,13 @@ static bool revert_check(struct configs *c, const struct config_diff *d)
 	if (obstacle)
 		undo_cannot_restore(&c->undo, arena_printf(c->arena, "the old %s, which %s",
 							   d->name.data, obstacle));
-	if (diff_may_delete_records(d))
+	if (risks_config_deletes(&c->risks, d->name, before.data, after.data))
 		undo_cannot_restore(&c->undo, "records that the new configs delete");
 	return !obstacle;
 }
 
-static void revert_add_entity(struct configs *c, const struct entity_type *type, struct str name)
+static void revert_add_entity(struct config_alter *c, const struct entity_type *type,
+			      struct str name)
 {
 	const char *option = type->plural;
 
@@ -211,7 +199,8 @@ static void revert_add_entity(struct configs *c, const struct entity_type *type,
 }
 
 /* One command for entities that had the same values. */
-static void revert_entities(struct configs *c, const struct entity_diff *entities, size_t count)
+static void revert_entities(struct config_alter *c, const struct entity_diff *entities,
+			    size_t count)
 {
 	struct text_list set = text_list_of(c->arena, ","), unset = text_list_of(c->arena, ",");
 	bool needs_file = false; /* --add-config drops square brackets */
@@ -243,9 +232,9 @@ static void revert_entities(struct configs *c, const struct entity_diff *entitie
 
 	undo_begin(u, "configs alter");
 	for (size_t i = 0; i < count; i++)
-		revert_add_entity(c, c->entities.types[0], entities[i].name);
-	for (unsigned i = 1; i < c->entities.type_count; i++)
-		revert_add_entity(c, c->entities.types[i], c->entities.names[i]);
+		revert_add_entity(c, c->entities->types[0], entities[i].name);
+	for (unsigned i = 1; i < c->entities->type_count; i++)
+		revert_add_entity(c, c->entities->types[i], c->entities->names[i]);
 	if (path)
 		undo_option(u, "add-config-file", str_of(path));
 	else if (set.count > 0)
@@ -264,7 +253,7 @@ static bool entities_are_alike(const struct entity_diff *a, const struct entity_
 	return a->is_accepted == b->is_accepted;
 }
 
-static void revert_all(struct configs *c)
+static void revert_all(struct config_alter *c)
 {
 	for (size_t first = 0, end = 0; first < c->diff_count; first = end) {
 		while (end < c->diff_count && entities_are_alike(&c->diffs[first], &c->diffs[end]))
@@ -276,7 +265,7 @@ static void revert_all(struct configs *c)
 
 /* ---- Printing -------------------------------------------------------------------------------- */
 
-void configs_undo_json(const struct configs *c, struct json_out *j, struct str name)
+void config_undo_json(const struct config_alter *c, struct json_out *j, struct str name)
 {
 	const struct entity_diff *entity = diffs_find(c, name);
 
@@ -299,7 +288,7 @@ static const char *value_cell(struct arena *a, const struct config_diff *d, stru
 	return arena_printf(a, "%s (default)", escape_terminal_str(a, d->inherited));
 }
 
-static void diffs_print(const struct configs *c)
+static void diffs_print(const struct config_alter *c)
 {
 	static const char *const titles[] = {"CONFIG", "OLD", "NEW", "TOPIC"};
 	bool has_several = c->diff_count > 1; /* only topics are altered together */
@@ -321,11 +310,11 @@ static void diffs_print(const struct configs *c)
 		grid_print(&t);
 }
 
-void configs_undo_print(struct configs *c)
+void config_undo_print(struct config_alter *c)
 {
 	if (c->undo.shows_values && !output_is_quiet())
 		diffs_print(c);
-	if (c->undo.shows_line && !c->args->dry_run)
+	if (c->undo.shows_line && !c->is_dry_run)
 		revert_all(c);
 	undo_print(&c->undo);
 }
