@@ -518,16 +518,30 @@ static bool topic_is_consumed(void *ctx UNUSED, struct str name)
 	return !filter_is_reserved(name);
 }
 
+/* The cost of reading a named group must not grow with the cluster. */
+static struct hidden_topics search_scope(const struct groups *g)
+{
+	return (struct hidden_topics){
+		.arena = g->arena,
+		.matters = topic_is_consumed,
+		.is_shallow = verb_is(g->run, "describe peek") && !g->args->all_groups,
+	};
+}
+
 /* NULL if no search is due. */
 static struct call *search_start(struct groups *g, struct admin_batch *batch)
 {
-	return g->has_searched || g->policy.omits_advice ? NULL : hidden_search_start(batch);
+	const struct hidden_topics hidden = search_scope(g);
+
+	if (g->has_searched || g->policy.omits_advice)
+		return NULL;
+	return hidden_search_start(&hidden, batch);
 }
 
 static int search_finish(struct groups *g, struct admin_batch *batch, struct call *search,
 			 struct err *err)
 {
-	struct hidden_topics hidden = {.arena = g->arena, .matters = topic_is_consumed};
+	struct hidden_topics hidden = search_scope(g);
 	int rc;
 
 	if (!search)
@@ -539,6 +553,9 @@ static int search_finish(struct groups *g, struct admin_batch *batch, struct cal
 		output_warn(g->run, "%s any offsets in %s, which ACLs hide",
 			    verb_is(g->run, "delete") ? "cannot save" : "leaving out",
 			    hidden_text(&hidden));
+	else if (hidden.has_denied_name)
+		output_note(g->run, "showing only offsets in topics that the user may describe; "
+			    "ACLs may hide others");
 	else if (hidden_warning(&hidden))
 		output_note(g->run, "%s", hidden_warning(&hidden));
 	return rc;

@@ -114,24 +114,34 @@ static void search_log_dirs(struct search *s, const struct metadata_response *m)
 /* The name in an ACL stands for all topics that the ACL matches, and the probe for the others. */
 static void search_acls(struct search *s, const struct describe_acls_response *acls)
 {
-	struct hidden_topics samples = {.arena = s->hidden->arena};
+	struct hidden_topics *h = s->hidden;
+	struct hidden_topics samples = {h->arena, .matters = h->matters, .ctx = h->ctx};
 
-	hidden_suspect(&samples, STR_LIT(HIDDEN_PROBE_TOPIC));
-	for (int32_t i = 0; acls && i < acls->resources_count; i++)
-		hidden_suspect(&samples, acls->resources[i].resource_name);
+	hidden_append(&samples, STR_LIT(HIDDEN_PROBE_TOPIC));
+	for (int32_t i = 0; acls && i < acls->resources_count; i++) {
+		/* A prefix may match topics that matter, even if it is not one of them. */
+		if (acls->resources[i].pattern_type == ACL_LITERAL)
+			hidden_suspect(&samples, acls->resources[i].resource_name);
+		else
+			hidden_append(&samples, acls->resources[i].resource_name);
+	}
 
 	const struct metadata_response *metadata = search_confirm(s, &samples);
 
-	if (metadata && samples.count > 0)
+	if (h->is_shallow)
+		h->has_denied_name = samples.count > 0;
+	else if (metadata && samples.count > 0)
 		search_log_dirs(s, metadata);
 }
 
-struct call *hidden_search_start(struct admin_batch *batch)
+struct call *hidden_search_start(const struct hidden_topics *h, struct admin_batch *batch)
 {
 	struct acl filter = ACL_FILTER_ALL;
 	struct call call = {.target = TO_ANY, .api_key = API_DESCRIBE_ACLS, .is_probe = true};
 
 	filter.resource_type = ACL_TOPIC;
+	if (h->is_shallow)
+		filter.permission = ACL_DENY;
 	call.request = acls_describe_request(&batch->arena, &filter);
 	return admin_batch_add(batch, call);
 }
@@ -158,7 +168,7 @@ int hidden_search(struct hidden_topics *h, struct client *client, struct err *er
 
 	admin_batch_init(&batch, client, true);
 
-	int rc = hidden_search_finish(h, &batch, hidden_search_start(&batch), err);
+	int rc = hidden_search_finish(h, &batch, hidden_search_start(h, &batch), err);
 
 	admin_batch_fini(&batch);
 	return rc;
@@ -166,7 +176,7 @@ int hidden_search(struct hidden_topics *h, struct client *client, struct err *er
 
 bool hidden_are_possible(const struct hidden_topics *h)
 {
-	return h->count > 0 || fact_is_missing(&h->search);
+	return h->count > 0 || h->has_denied_name || fact_is_missing(&h->search);
 }
 
 /* ---- Reporting ------------------------------------------------------------------------------- */

@@ -23,10 +23,15 @@ struct hidden_topics {
 	struct arena *arena;
 	bool (*matters)(void *ctx, struct str name); /* NULL: every topic does */
 	void *ctx;
+	/* A search reads only the Deny ACLs and no log directories. It sets `has_denied_name`
+	 * instead of `names`. Under allow.everyone.if.no.acl.found, it misses a topic that is
+	 * hidden only because other principals have Allow ACLs on it. */
+	bool is_shallow;
 
 	struct str *names; /* sorted and distinct once they are confirmed */
 	size_t count, cap;
-	struct fact search; /* if it is missing, more topics may be hidden */
+	bool has_denied_name; /* which need not be that of an existing topic */
+	struct fact search;   /* if it is missing, more topics may be hidden */
 };
 
 /* Both copy the names that matter. */
@@ -43,7 +48,7 @@ void hidden_take(struct hidden_topics *h, const struct metadata_response *respon
  * reads them only if the ACLs deny some name. 0 or E_INTERRUPTED; see `search` for the rest. */
 MUST_USE int hidden_search(struct hidden_topics *h, struct client *client, struct err *err);
 /* The same in two steps, so that it takes no round trip on a cluster without an authorizer. */
-struct call *hidden_search_start(struct admin_batch *batch);
+struct call *hidden_search_start(const struct hidden_topics *h, struct admin_batch *batch);
 MUST_USE int hidden_search_finish(struct hidden_topics *h, struct admin_batch *batch,
 				  struct call *started, struct err *err);
 /* Whether the search has found topics, or could not rule them out. */

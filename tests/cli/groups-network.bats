@@ -23,6 +23,10 @@ scenario()
 	scenario round_trips
 }
 
+@test "groups: a named group's download does not grow with other topics and their ACLs" {
+	scenario bytes_of_a_named_group
+}
+
 @test "groups and wait find no fault in a healthy cluster 600 ms away" {
 	scenario distant
 }

@@ -61,6 +61,27 @@ class Groups(unittest.TestCase):
             self.run_all([f"groups {command} {groups}"])
             self.assertLess(self.link.round_trips, 20, command)
 
+    def test_bytes_of_a_named_group(self):
+        def download(verb):
+            self.link.bytes_down = 0
+            [done] = self.run_all([f"groups {verb} g0 --json"])
+            self.assertIn("ACLs may hide", done.stderr)
+            return self.link.bytes_down
+
+        def grow(first, end):
+            topics = " ".join(f"--topic another-team.{i}" for i in range(first, end))
+            self.cluster.near(f"acls add {topics} --allow-principal User:ANONYMOUS")
+            # A broker that has the topics has the earlier ACLs too.
+            self.cluster.near(f"topics create {topics} --replica-assignment 1 --wait")
+
+        self.cluster.near("acls add --topic secret --deny-principal User:ANONYMOUS")
+        grow(0, 20)
+        small = {verb: download(verb) for verb in ("describe", "peek")}
+        grow(20, 200)
+        for verb, size in small.items():
+            # The number of connections varies, and each begins with ApiVersions.
+            self.assertLess(download(verb), size + 2000, verb)
+
     def test_distant(self):
         self.link.rtt_ms = 600
         groups, _, consumer = self.run_all(

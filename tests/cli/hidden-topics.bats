@@ -96,6 +96,10 @@ json()
 @test "hidden: a lag keeps its value and names its scope" {
 	run -0 --separate-stderr bob groups describe billing --json
 	json '[.totalLag, .visibleOnly]' '[3,true]'
+	err_has "ACLs may hide others"
+	run -0 bob groups describe billing --json --quiet
+	json .visibleOnly true
+	run --separate-stderr bob groups describe --all-groups --quiet
 	err_has "offsets in topics shop.orders, stock, which ACLs hide"
 	run -0 alice groups describe billing --json
 	json '[.totalLag, .visibleOnly]' '[3,true]'

@@ -48,6 +48,7 @@ class SlowLink:
 
     def __init__(self, rtt_ms=0, kbit=0, window=0):
         self.rtt_ms, self.kbit, self.window = rtt_ms, kbit, window
+        self.bytes_down = 0  # from the servers
         self._counter = [0]
         self._idle_at = [0.0, 0.0]
         self._connections = {}
@@ -134,6 +135,7 @@ class SlowLink:
                 trips = max(connection.counter[0], connection.handshake_trips)
             else:
                 trips = connection.request_trips + 1
+                self.bytes_down += len(data)
             sent_at = max(time.monotonic(), connection.established_at)
             if self.kbit and not connection.is_dropped:
                 sent_at = max(sent_at, self._transmit(direction, len(data)))
