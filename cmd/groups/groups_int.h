@@ -94,6 +94,8 @@ struct groups {
 		size_t count;
 		const char *path; /* of the saved offsets; NULL: none */
 		size_t saved_count;
+		const struct position *ends; /* sorted; NULL unless a share group is reset */
+		size_t end_count;
 	} old; /* groups_undo.c only */
 };
 
@@ -198,6 +200,10 @@ struct problem {
 /* Words the problem for the called name. Either sets `err` and returns its code, or prints the
  * problem and returns 0: the caller then continues as far as it can. */
 int groups_report(const struct groups *g, struct problem problem, struct err *err);
+/* Warns of the partitions that the sorted `items` lack, although they have others of that topic. */
+void groups_warn_omitted(const struct groups *g, struct str group,
+			 const struct metadata_index *topics, const struct position *items,
+			 size_t count);
 /* The message of `err`, preceded by the group's name unless it begins with that. */
 const char *groups_failure_text(struct arena *a, struct str group, const struct err *err);
 /* The warning of PROBLEM_OFFSET_CLAMPED. */

@@ -73,6 +73,8 @@ struct reset_row {
 	int32_t partition;
 	int64_t offset;
 	int64_t old_offset; /* OFFSET_NONE: no commit; OFFSET_UNKNOWN */
+	/* Of a share group: the records from `old_offset` on whose delivery is complete. */
+	int64_t completed_count;
 };
 
 /* Sorted by group, topic, partition. */

@@ -2,7 +2,10 @@
 #include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
 
+#include "cluster/tally.h"
+
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define MEMBERS_SHOWN_MAX 3
@@ -75,4 +78,27 @@ const char *groups_failure_text(struct arena *a, struct str group, const struct 
 	if (strncmp(text, name, len) == 0 && (text[len] == ':' || text[len] == ' '))
 		return text;
 	return arena_printf(a, "%s: %s", name, text);
+}
+
+void groups_warn_omitted(const struct groups *g, struct str group,
+			 const struct metadata_index *topics, const struct position *items,
+			 size_t count)
+{
+	struct tally omitted = {0};
+
+	for (size_t i = 0; i < count; i++) {
+		if (i > 0 && str_eq(items[i - 1].topic, items[i].topic))
+			continue;
+
+		struct position p = {.topic = items[i].topic};
+
+		for (; metadata_index_partition(topics, p.topic, p.partition); p.partition++)
+			if (!bsearch(&p, items, count, sizeof(p), topic_partition_order))
+				tally_add(&omitted, g->arena, "%.*s-%d", STR(p.topic), p.partition);
+	}
+	if (omitted.count > 0)
+		output_warn(g->run,
+			    "group %.*s: leaving out partitions without a committed offset: %s%s",
+			    STR(group), tally_text(&omitted, g->arena),
+			    groups_given(g->run, "shift-by") ? "" : " (--topic includes them)");
 }

@@ -693,6 +693,10 @@ static int reset_compute(struct groups *g, struct reset_plan *plan, struct err *
 		const struct reset_group group = plan->groups[i];
 
 		rc = reset_resolve(g, to, group.view, group.items, group.count, err);
+		if (rc == 0 && group.view->type == GROUP_SHARE && !g->policy.omits_advice) {
+			rc = reset_lookup_shared(g, NULL, 0, OFFSET_END, err);
+			groups_undo_set_ends(g, logs.ends, logs.count);
+		}
 		if (rc == 0)
 			plan->groups[count++] = group;
 		else if (!logs.has_failed)
@@ -769,15 +773,22 @@ static int reset_delete_topics(struct groups *g, const struct reset_plan *plan, 
 	return rc;
 }
 
-static void reset_note_new_groups(const struct groups *g, const struct reset_plan *plan)
+/* Reports the effects that the new offsets do not show. */
+static void reset_advise(const struct groups *g, const struct reset_plan *plan)
 {
+	bool moves_all = !plan->named && !g->args->from_file && !g->args->to_current;
+
 	for (size_t i = 0; i < plan->group_count; i++) {
-		const struct group_view *view = plan->groups[i].view;
+		const struct reset_group *group = &plan->groups[i];
+		const struct group_view *view = group->view;
 		bool is_new = view->state.len == 0 || str_is(view->state, "Dead");
 
-		if (is_new && plan->groups[i].count > 0 && risks_notes_creation(g->run))
+		if (is_new && group->count > 0 && risks_notes_creation(g->run))
 			output_note(g->run, "group %.*s does not exist: the reset creates it",
 				    STR(view->id));
+		if (moves_all)
+			groups_warn_omitted(g, view->id, &plan->topics, group->items, group->count);
+		groups_undo_warn_redelivery(g, view->id, group->items, group->count);
 	}
 }
 
@@ -794,7 +805,8 @@ static int reset_run(struct groups *g, const struct group_view *views, size_t co
 		return err->code;
 	if (plan->group_count > 0 && groups_undo_read(g, views, count, !g->args->execute, err) < 0)
 		return err->code;
-	reset_note_new_groups(g, plan);
+	if (!g->policy.omits_advice)
+		reset_advise(g, plan);
 	if (g->args->execute)
 		has_failed |= reset_commit(g, plan, err) < 0;
 	has_failed |= reset_delete_topics(g, plan, err) < 0;

@@ -24,13 +24,20 @@ static void old_warn_unread(const struct groups *g, const struct group_view *vie
 			    groups_failure_text(g->arena, view->id, view->error));
 }
 
+void groups_undo_set_ends(struct groups *g, const struct position *ends, size_t count)
+{
+	g->old.ends = ends;
+	g->old.end_count = count;
+}
+
 int groups_undo_read(struct groups *g, const struct group_view *views, size_t count, bool is_dry,
 		     struct err *err)
 {
-	struct group_query query = {.caches_coordinators = true};
+	struct group_query query = {.caches_coordinators = true,
+				    .with_offsets = g->old.ends != NULL};
 
 	if (g->run->is_apache || count == 0 ||
-	    (is_dry && !g->undo.shows_values && g->format != OUTPUT_JSON))
+	    (is_dry && !g->old.ends && !g->undo.shows_values && g->format != OUTPUT_JSON))
 		return 0;
 	/* A copy, so that an error here does not fail the group. */
 	g->old.views = arena_memdup(g->arena, views, count * sizeof(*views));
@@ -74,16 +81,43 @@ static const struct position *old_position(const struct group_view *view, struct
 	return view && view->offsets ? group_view_offset(view, topic, partition) : NULL;
 }
 
+/* Negative if it is unknown. */
+static int64_t old_end_offset(const struct groups *g, const struct position *p)
+{
+	if (!g->old.ends)
+		return OFFSET_UNKNOWN;
+
+	const struct position *end =
+		bsearch(p, g->old.ends, g->old.end_count, sizeof(*end), topic_partition_order);
+
+	return end && end->error == KERR_NONE ? end->offset : OFFSET_UNKNOWN;
+}
+
+/* A share group's lag is the end offset minus the start offset minus the completed records between
+ * them (GroupCoordinatorService.java). A reset forgets those, even if it keeps the start offset. */
+static int64_t old_completed_count(const struct groups *g, const struct group_view *view,
+				   const struct position *old)
+{
+	int64_t lag = group_view_share_lag(view, old), end_offset = old_end_offset(g, old);
+
+	if (lag < 0 || end_offset < old->offset)
+		return 0;
+	return MAX(end_offset - old->offset - lag, (int64_t)0);
+}
+
 struct reset_row groups_undo_row(const struct groups *g, struct str group, const struct position *p)
 {
 	const struct group_view *view = old_view(g, group);
 	const struct position *old = old_position(view, p->topic, p->partition);
-	struct reset_row row = {group, p->topic, p->partition, p->offset, OFFSET_NONE};
+	struct reset_row row = {group, p->topic, p->partition, p->offset,
+				.old_offset = OFFSET_NONE};
 
-	if (!view || (old && old->error != KERR_NONE))
+	if (!view || (old && old->error != KERR_NONE)) {
 		row.old_offset = OFFSET_UNKNOWN;
-	else if (old && old->offset >= 0)
+	} else if (old && old->offset >= 0) {
 		row.old_offset = old->offset;
+		row.completed_count = old_completed_count(g, view, old);
+	}
 	return row;
 }
 
@@ -123,7 +157,7 @@ struct group_commit groups_undo_deletion(const struct groups *g, struct str grou
 	return change;
 }
 
-/* The offsets that differ from the old ones, and have not failed. */
+/* The offsets that differ from the old ones or discard delivery state, and have not failed. */
 static struct rows rows_changed(const struct groups *g, const struct group_commit *changes,
 				size_t count)
 {
@@ -137,7 +171,8 @@ static struct rows rows_changed(const struct groups *g, const struct group_commi
 		for (size_t i = 0; !c->error.code && i < c->count; i++) {
 			const struct reset_row row = groups_undo_row(g, c->group, &c->offsets[i]);
 
-			if (c->offsets[i].error == KERR_NONE && row.offset != row.old_offset)
+			if (c->offsets[i].error == KERR_NONE &&
+			    (row.offset != row.old_offset || row.completed_count > 0))
 				rows.items[rows.count++] = row;
 		}
 	}
@@ -311,6 +346,28 @@ void groups_undo_record(struct groups *g, const struct group_commit *changes, si
 
 /* ---- Printing -------------------------------------------------------------------------------- */
 
+void groups_undo_warn_redelivery(const struct groups *g, struct str group,
+				 const struct position *items, size_t count)
+{
+	uint64_t completed = 0, rewound = 0;
+
+	for (const struct position *p = items; p < items + count; p++) {
+		const struct reset_row row = groups_undo_row(g, group, p);
+		int64_t end_offset = old_end_offset(g, p);
+
+		/* Brokers do not report which records are complete, so this is an upper bound. */
+		if (p->offset < end_offset)
+			completed += (uint64_t)MIN(row.completed_count, end_offset - p->offset);
+		if (p->offset < row.old_offset)
+			rewound += (uint64_t)(row.old_offset - p->offset);
+	}
+	if (completed > 0)
+		output_warn(g->run,
+			    "share group %.*s: the reset discards its delivery state, so up to "
+			    "%" PRIu64 " acknowledged record%s will be delivered again",
+			    STR(group), completed + rewound, completed + rewound == 1 ? "" : "s");
+}
+
 static const char *offset_text(struct grid *t, int64_t offset)
 {
 	if (offset == OFFSET_UNKNOWN)
@@ -328,6 +385,7 @@ void groups_undo_print_rows(struct arena *a, const struct reset_row *rows, size_
 
 	grid_init(&t, a, titles, ARRAY_LEN(titles));
 	for (const struct reset_row *r = rows; r < rows + count; r++) {
+		int64_t progress = r->old_offset + r->completed_count;
 		const char *change = NULL;
 
 		if (r->offset == OFFSET_NONE) {
@@ -336,13 +394,13 @@ void groups_undo_print_rows(struct arena *a, const struct reset_row *rows, size_
 			change = "unknown";
 		} else if (r->old_offset == OFFSET_NONE) {
 			change = "new";
-		} else if (r->offset > r->old_offset) {
-			change = arena_printf(a, "%" PRId64 " skipped", r->offset - r->old_offset);
-			skipped += (uint64_t)(r->offset - r->old_offset);
+		} else if (r->offset > progress) {
+			change = arena_printf(a, "%" PRId64 " skipped", r->offset - progress);
+			skipped += (uint64_t)(r->offset - progress);
 			moved_count++;
-		} else if (r->offset < r->old_offset) {
-			change = arena_printf(a, "%" PRId64 " repeated", r->old_offset - r->offset);
-			repeated += (uint64_t)(r->old_offset - r->offset);
+		} else if (r->offset < progress) {
+			change = arena_printf(a, "%" PRId64 " repeated", progress - r->offset);
+			repeated += (uint64_t)(progress - r->offset);
 			moved_count++;
 		}
 		grid_add(&t, escape_terminal_str(a, r->group), escape_terminal_str(a, r->topic),

@@ -11,6 +11,10 @@
 
 #include "cmd/groups/groups_int.h"
 
+/* For a reset of share groups, before groups_undo_read(): borrows the sorted end offsets, from
+ * which their lags reveal the completed records. The lags must be read later, or records that
+ * arrive in between would count as completed. */
+void groups_undo_set_ends(struct groups *g, const struct position *ends, size_t count);
 /* Reads the offsets of `views`, which are sorted, unless they have them or nothing would use them.
  * 0 or E_INTERRUPTED: any other failure leaves them unknown. */
 MUST_USE int groups_undo_read(struct groups *g, const struct group_view *views, size_t count,
@@ -29,6 +33,10 @@ bool groups_undo_is_noop(const struct groups *g, const struct group_commit *chan
 void groups_undo_save(struct groups *g, const struct group_commit *changes, size_t count);
 void groups_undo_record(struct groups *g, const struct group_commit *changes, size_t count);
 
+/* Warns if these new offsets make a share group receive completed records again, other than
+ * by moving its start offsets back. */
+void groups_undo_warn_redelivery(const struct groups *g, struct str group,
+				 const struct position *items, size_t count);
 /* The table of old and new offsets. */
 void groups_undo_print_rows(struct arena *a, const struct reset_row *rows, size_t count);
 /* The same for deletions, if the output is for a terminal. */

@@ -115,9 +115,47 @@ Total: 3 skipped, 7 repeated." ] || { show; false; }
 	done
 }
 
+@test "reset: names the partitions that it leaves out, unless they were selected" {
+	kavka groups reset "$T" -t "$T:1" --to 4 --execute
+	for mode in --dry-run --execute; do
+		run -0 --separate-stderr kavka groups reset "$T" --to-earliest "$mode" --quiet
+		err_has "without a committed offset: $T-0, $T-2 (--topic includes them)"
+	done
+	run -0 --separate-stderr kafka-consumer-groups --bootstrap-server "$BROKER" --group "$T" \
+		--reset-offsets --all-topics --to-earliest --execute
+	err ""
+	echo "$T,1,2" >one.csv
+	for options in --to-current '--from-file one.csv' "-t $T:1 --to 0" "-t $T --to 0" '--to 0'; do
+		read -ra words <<<"$options"
+		run -0 --separate-stderr kavka groups reset "$T" "${words[@]}" --execute
+		err ""
+	done
+}
+
+@test "reset: counts a share group's acknowledged records beyond its start offset" {
+	local reset=(groups reset "$T" --type share -t "$T:0")
+
+	kavka "${reset[@]}" --to-earliest --execute
+	# The released records 0 and 5 keep the start offset at 0.
+	kafka-verifiable-share-consumer --bootstrap-server "$BROKER" --topic "$T" --group-id "$T" \
+		--max-messages 10 --acknowledgement-mode sync \
+		--ack-pattern release,accept,accept,accept,accept
+	run -0 --separate-stderr kavka groups reset "$T" --to-offset 7 --dry-run --quiet
+	err_has "up to 3 acknowledged records will be delivered again"
+	typed "${reset[@]}" --to-latest --dry-run
+	squeezed "$T 0 0 10 2 skipped"
+	[[ $output != *warning* ]]
+	typed "${reset[@]}" --to-earliest --execute
+	squeezed "$T 0 0 0 8 repeated"
+	out_has "up to 8 acknowledged records"
+	out_has "a share group's delivery state"
+	run -0 --separate-stderr kavka "${reset[@]}" --to-earliest --execute
+	err ""
+}
+
 @test "undo: a script's offsets are saved in a bounded, private directory" {
 	kavka groups reset "$T" -t "$T:0" --to 4 --execute
-	run -0 --separate-stderr kavka groups reset "$T" --to 6 --execute
+	run -0 --separate-stderr kavka groups reset "$T" -t "$T:0" --to 6 --execute
 	err ""
 	[ "$(cat "$SAVED"/*)" = "$T,$T,0,4" ]
 	[ "$(stat -c %a "$SAVED" "$SAVED"/*)" = $'700\n600' ]
@@ -131,7 +169,7 @@ Total: 3 skipped, 7 repeated." ] || { show; false; }
 @test "undo: a failure to save does not stop the change" {
 	kavka groups reset "$T" -t "$T:0" --to 4 --execute
 	touch state
-	run -0 --separate-stderr kavka groups reset "$T" --to 5 --execute
+	run -0 --separate-stderr kavka groups reset "$T" -t "$T:0" --to 5 --execute
 	err ""
 	typed groups reset "$T" --to 6 --execute
 	expect 0
