@@ -82,6 +82,8 @@ int kafka_error_at(struct err *err, int kafka_error, struct str topic, int32_t p
 {
 	int rc = kafka_error_set(err, kafka_error, STR_NULL);
 
+	if (partition < 0)
+		return err_add(err, rc, "topic %.*s", STR(topic));
 	return err_add(err, rc, "%.*s-%d", STR(topic), partition);
 }
 

@@ -1,4 +1,5 @@
 /* groups --peek: prints the next records at a group's offsets. It neither joins nor commits. */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
 
 #include "base/mem.h"
@@ -84,6 +85,13 @@ static int peeking_select(struct peeking *k, struct group_partition *rows, struc
 			rows[kept++] = rows[i];
 	}
 	k->view.partition_count = kept;
+	for (const struct position *p = wanted; p < wanted + count; p++) {
+		if (p->error != KERR_TOPIC_AUTHORIZATION_FAILED)
+			continue;
+		if (kept == 0)
+			return kafka_error_at(err, p->error, p->topic, p->partition);
+		output_warn(k->g->run, "not authorized to describe topic %.*s", STR(p->topic));
+	}
 	if (kept == 0)
 		return err_set(err, E_NOT_FOUND, "group %.*s does not read %s", STR(k->view.id),
 			       k->g->args->topics.items[0]);

@@ -117,15 +117,19 @@ static int read_check_names(struct spec_reader *r, const struct scope *scope, st
 {
 	struct spec *spec = r->into;
 	struct hidden_topics denied = {.arena = &spec->arena};
-	size_t count;
-	struct str *names = spec_topic_names(spec, NULL, &count), *absent;
+	size_t count = spec->topic_count;
+	struct str *names = arena_array(&spec->arena, count + 1, sizeof(*names)), *absent;
+
+	/* Not spec_topic_names(): a name in an ACL does not show that the topic is visible. */
+	for (size_t i = 0; i < count; i++)
+		names[i] = spec->topics[i].name;
+
 	size_t absent_count =
 		filter_unmatched_names(scope->filter, names, count, &spec->arena, &absent);
 	bool can_continue = filter_matches_any(scope->query->topic_pattern, names, count) ||
 			    (scope->query->awaits_topics && !filter_literal(scope->filter));
 	int rc;
 
-	free(names);
 	for (size_t i = 0; i < absent_count; i++)
 		hidden_suspect(&denied, absent[i]);
 	rc = hidden_confirm(&denied, r->client, err);
