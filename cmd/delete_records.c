@@ -14,6 +14,7 @@
 #include "base/topic_partition.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_configs.h"
+#include "client/denials.h"
 #include "range/bounds.h"
 #include "client/partition_index.h"
 #include "json/load.h"
@@ -660,7 +661,9 @@ static int delete_predict_refusals(struct deletion *d, const struct metadata_res
 
 	for (size_t i = 0; i < query.count; i++)
 		names[i] = metadata->topics[i].name;
+	denials_begin_probe();
 	rc = admin_configs_read(d->connection->client, &query, a, &configs, err);
+	denials_end_probe();
 	for (size_t i = 0; rc == 0 && i < d->count; i++) {
 		const struct metadata_response_topic *t =
 			metadata_index_topic(&index, d->items[i].topic);

@@ -13,6 +13,7 @@
 #include "base/order.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_configs.h"
+#include "client/denials.h"
 #include "client/partition_index.h"
 #include "config/config.h"
 #include "output/print.h"
@@ -229,7 +230,9 @@ static int drop_compacted(const struct verification *v, struct metadata_response
 
 	for (size_t i = 0; i < count; i++)
 		names[i] = metadata->topics[i].name;
+	denials_begin_probe();
 	rc = admin_configs_read(v->client, &query, a, &results, err);
+	denials_end_probe();
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		struct str policy = admin_configs_value(&results[i], *query.keys);
 

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text_list.h"
 #include "client/admin/admin_group.h"
+#include "client/denials.h"
 #include "transfer/retry.h"
 
 /* Without --retention. Short-lived groups would otherwise accumulate forever. */
@@ -117,8 +118,10 @@ static int groups_probe(struct backup_job *job, struct str *names, size_t name_c
 			views[count++].id = names[i];
 	}
 
+	denials_begin_probe();
 	int rc = admin_groups_read(job->connection.client, &query, views, count, &job->run->arena,
 				   err);
+	denials_end_probe();
 
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		if (views[i].error && retry_is_transient(views[i].error)) {

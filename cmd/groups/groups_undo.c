@@ -1,5 +1,6 @@
 #include "cmd/groups/groups_undo.h"
 
+#include "client/denials.h"
 #include "output/escape.h"
 #include "output/json_out.h"
 #include "output/print.h"
@@ -53,7 +54,9 @@ int groups_undo_read(struct groups *g, const struct group_view *views, size_t co
 	if (!query.with_offsets)
 		return 0;
 
+	denials_begin_probe();
 	int rc = admin_groups_read(g->client, &query, g->old.views, count, g->arena, err);
+	denials_end_probe();
 
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		if (!views[i].error)

@@ -75,6 +75,7 @@ static struct stamped_topic *timestamps_topic(struct producing *p, struct str na
 		.timeout_ms = DESCRIBE_TIMEOUT_MS,
 		.attempt_ms = DESCRIBE_TIMEOUT_MS,
 		.no_retry = true,
+		.is_probe = true,
 		.done = timestamps_describe_done,
 		.owner = p,
 	};

@@ -142,6 +142,11 @@ void coord_prefetch(struct client *c, struct target target)
 		coord_ask(coord_make(c, target.kind, target.key));
 }
 
+bool coord_is_routing(const struct call *call)
+{
+	return call->done == coord_done;
+}
+
 struct node *coord_node(struct call *call)
 {
 	struct client *c = call->client;
@@ -244,6 +249,7 @@ static void coord_tell(struct coordinator *co, const struct err *err)
 		.version_min = 4, /* earlier ones would create the topic */
 		.request = &d->request,
 		.timeout_ms = CLIENT_SILENCE_MS,
+		.is_probe = true,
 		.done = coord_diagnosis_done,
 		.owner = co,
 	};

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/text_list.h"
 #include "client/client.h"
+#include "client/coord.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,11 +45,23 @@ struct scope {
 };
 
 static _Thread_local struct denials *recorded; /* by kind */
+static _Thread_local unsigned probe_depth;
 
 void denials_start(void)
 {
 	free(recorded);
 	recorded = xcalloc(KIND_COUNT, sizeof(*recorded));
+}
+
+void denials_begin_probe(void)
+{
+	probe_depth++;
+}
+
+void denials_end_probe(void)
+{
+	assert(probe_depth > 0);
+	probe_depth--;
 }
 
 static enum kind kind_of(int kafka_error)
@@ -68,6 +81,9 @@ bool denials_covers(int kafka_error)
 /* A lookup needs only Describe, but granting that would just lead to the next denial. */
 static const char *lookup_operations(const struct call *call, enum kind kind)
 {
+	/* A producer or consumer may also inspect groups that it neither joins nor commits to. */
+	if (call->api_key == API_FIND_COORDINATOR && !coord_is_routing(call))
+		return "Describe";
 	switch (client_config_role(client_config_of(call->client))) {
 	case CLIENT_PRODUCER: return kind == GROUP ? "Describe and Read" : "Describe and Write";
 	case CLIENT_CONSUMER: return "Describe and Read";
@@ -177,6 +193,14 @@ static struct str resource_name(const struct call *call, const struct scope *s, 
 	return STR_NULL;
 }
 
+/* Listings of groups add this topic to the client's metadata, to detect offline coordinators. That
+ * request is shared and may outlast the listing, so it cannot be marked as a probe. */
+static bool is_coordinator_check(const struct call *call, struct str name)
+{
+	return call->api_key == API_METADATA && str_is(name, "__consumer_offsets") &&
+	       client_config_role(client_config_of(call->client)) == CLIENT_ADMIN;
+}
+
 static void denials_add(const struct call *call, const struct scope *s, enum kind kind)
 {
 	const struct metadata_request *lookup = call->request;
@@ -186,7 +210,7 @@ static void denials_add(const struct call *call, const struct scope *s, enum kin
 	struct denials *list = &recorded[kind];
 	struct denial denial;
 
-	if (!needed)
+	if (!needed || is_coordinator_check(call, name))
 		return;
 	if (name.len > 0)
 		snprintf(denial.text, sizeof(denial.text), "%s on %s '%.*s'%s", needed,
@@ -225,7 +249,7 @@ static void denials_scan(const struct call *call, const struct scope *s)
 
 void denials_record(const struct call *call)
 {
-	if (!recorded || call->is_probe)
+	if (!recorded || call->is_probe || probe_depth > 0)
 		return;
 
 	const struct scope request = {api_by_key(call->api_key)->request->body, call->request,

@@ -16,6 +16,12 @@ struct call;
 /* Nothing is recorded before this. Starting again empties the record. */
 void denials_start(void);
 
+/* A probe is a request that the job can do without, so its denial is not recorded. One call is
+ * marked with `is_probe`. These enclose a function that waits for calls of its own, and cover all
+ * responses that arrive meanwhile. They nest. */
+void denials_begin_probe(void);
+void denials_end_probe(void);
+
 /* For the client: borrows a call that has its response. */
 void denials_record(const struct call *call);
 

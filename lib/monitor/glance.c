@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "client/admin/admin_group_view.h"
+#include "client/denials.h"
 
 #define BUDGET_MS 900
 #define GROUP_COUNT_MAX 1000
@@ -27,6 +28,7 @@ void glance_init(struct glance *g, struct client *client, int64_t timeout_ms)
 			       (timeout_ms > 0 ? MIN(timeout_ms, (int64_t)INT32_MAX) : BUDGET_MS),
 	};
 	admin_batch_init(&g->batch, client, true);
+	denials_begin_probe();
 }
 
 static void glance_end_step(struct glance *g)
@@ -39,6 +41,7 @@ void glance_fini(struct glance *g)
 {
 	glance_end_step(g);
 	admin_batch_fini(&g->batch);
+	denials_end_probe();
 }
 
 void glance_step(struct glance *g, int percent)

@@ -83,6 +83,7 @@ static int poller_send(struct poller *p, struct call *calls, size_t count, struc
 		return err_set(err, E_TIMEOUT, "timed out during the check");
 	for (size_t i = 0; i < count; i++) {
 		calls[i].timeout_ms = timeout_ms;
+		calls[i].is_probe = true; /* poller_denied() names the rights that are needed */
 		/* The next check is the retry, with newer metadata. */
 		calls[i].no_retry = calls[i].target.kind == TARGET_NODE;
 	}

@@ -5,6 +5,7 @@
 #include "base/text_list.h"
 #include "client/admin/admin.h"
 #include "client/client.h"
+#include "client/denials.h"
 #include "cluster/fact.h"
 #include "wire/errors.h"
 #include "wire/messages.h"
@@ -19,8 +20,11 @@ int scram_users_read(struct scram_users *out, struct client *client, struct aren
 	struct describe_user_scram_credentials_request request = {.users_count = 0}; /* all */
 	struct describe_user_scram_credentials_response *response;
 	struct err why = {0};
+
+	denials_begin_probe();
 	int rc = client_call(client, TO_ANY, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &request, arena,
 			     (void **)&response, NULL, &why);
+	denials_end_probe();
 
 	*out = (struct scram_users){0};
 	if (rc == E_INTERRUPTED)

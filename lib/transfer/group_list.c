@@ -5,6 +5,7 @@
 #include "base/java_hash.h"
 #include "base/mem.h"
 #include "client/admin/admin.h"
+#include "client/denials.h"
 
 #define OFFSETS_TOPIC "__consumer_offsets"
 /* Bounds the memory for responses that have every partition for every group. */
@@ -104,7 +105,10 @@ static int reading_check_coordinators(struct groups_reading *r, struct client *c
 				      struct err *err)
 {
 	struct metadata_response *m;
+
+	denials_begin_probe();
 	int rc = admin_metadata(client, &STR_LIT(OFFSETS_TOPIC), 1, r->arena, &m, err);
+	denials_end_probe();
 
 	if (rc < 0 || m->topics_count == 0)
 		return rc;

@@ -4,6 +4,7 @@
 #include "client/admin/admin.h"
 #include "client/admin/admin_configs.h"
 #include "client/admin/topics.h"
+#include "client/denials.h"
 #include "wire/config_resource.h"
 
 #include <stdio.h>
@@ -142,7 +143,10 @@ int topic_configs_read(struct client *client, struct topic_configs *topics, size
 	assert(count <= TARGETS_CHUNK_MAX);
 	for (size_t i = 0; i < count; i++)
 		names[i] = topics[i].topic;
+	/* A caller that cannot do without them uses topic_configs_check(). */
+	denials_begin_probe();
 	rc = admin_configs_read(client, &query, arena, &results, err);
+	denials_end_probe();
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		topic_configs_take(&topics[i], &results[i], arena);
 	return rc;
@@ -152,6 +156,10 @@ int topic_configs_check(const struct topic_configs *configs, struct err *err)
 {
 	if (!configs->error)
 		return 0;
+	if (configs->error == KERR_TOPIC_AUTHORIZATION_FAILED)
+		return admin_error(err, configs->error, STR_NULL,
+				   "missing ACLs: DescribeConfigs on topic '%.*s'",
+				   STR(configs->topic));
 	return admin_error(err, configs->error, configs->error_message, "configs of topic '%.*s'",
 			   STR(configs->topic));
 }
@@ -292,7 +300,10 @@ static int defaults_correct(struct defaults *defaults, struct client *client, st
 
 	if (sample.len > 0) {
 		struct describe_configs_response_result *result;
+
+		denials_begin_probe();
 		int rc = admin_configs_read(client, &query, arena, &result, err);
+		denials_end_probe();
 
 		if (rc != 0 && rc != E_UNSUPPORTED)
 			return rc;

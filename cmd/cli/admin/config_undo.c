@@ -4,6 +4,7 @@
 
 #include "base/redact.h"
 #include "client/admin/admin_configs.h"
+#include "client/denials.h"
 #include "cluster/proposal.h"
 #include "config/config.h"
 #include "output/escape.h"
@@ -96,7 +97,9 @@ int config_undo_read(struct config_alter *c, struct err *err)
 		entity->name = names[i];
 		entity->configs = arena_memdup(c->arena, blank, change_count * sizeof(*blank));
 		entity->count = change_count;
+		denials_begin_probe();
 		rc = admin_configs_next(&stream, &result, &ignored);
+		denials_end_probe();
 		if (rc < 0 || result->error_code != KERR_NONE)
 			continue;
 		for (size_t k = 0; k < entity->count; k++)

@@ -5,6 +5,7 @@
 #include "cmd/cli/terminal/interactive.h"
 
 #include "base/near.h"
+#include "client/denials.h"
 #include "client/guard/guard.h"
 #include "output/print.h"
 
@@ -59,7 +60,9 @@ int risks_check(const struct run *run, struct client *client, const struct propo
 	if (run->is_apache)
 		return 0;
 
+	denials_begin_probe();
 	int rc = proposal_check(proposal, client, risks, err);
+	denials_end_probe();
 
 	if (rc == E_UNREACHABLE || rc == E_TIMEOUT || rc == E_AUTH || rc == E_INTERRUPTED)
 		return rc;

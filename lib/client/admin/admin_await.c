@@ -34,6 +34,7 @@ static int await_poll(struct client *c, const struct admin_await *await, int32_t
 		calls[i] = admin_batch_add(&batch, (struct call){.target = TO_NODE(ids[i]),
 								 .api_key = await->api_key,
 								 .request = await->request,
+								 .is_probe = true,
 								 .no_retry = true});
 	for (size_t i = 0; i < *count && rc != E_INTERRUPTED; i++) {
 		rc = admin_batch_await(&batch, calls[i], NULL);

@@ -1,6 +1,7 @@
 #include "client/admin/admin.h"
 #include "client/admin/admin_group.h"
 #include "client/admin/identity.h"
+#include "client/denials.h"
 
 /* Names that differ only in such a last character have consecutive hashes, so they reach every
  * partition of an offsets topic that has at most 75. The default is 50. */
@@ -147,7 +148,9 @@ int admin_groups_check_coordinators(struct client *c, struct str listed, struct 
 		views[i].id = str_of(
 			arena_printf(&arena, "%.*s-kavka-probe-%c", STR(listed), PROBE_FIRST + i));
 
+	denials_begin_probe();
 	int rc = admin_groups_read(c, &locate_only, views, PROBE_COUNT, &arena, err);
+	denials_end_probe();
 
 	for (int i = 0; rc == 0 && i < PROBE_COUNT; i++) {
 		const struct err *why = views[i].error;

@@ -17,6 +17,7 @@
 #include "client/admin/admin_configs.h"
 #include "client/admin/admin_group.h"
 #include "client/client_int.h"
+#include "client/denials.h"
 
 #include <string.h>
 
@@ -85,7 +86,11 @@ static struct leader_sample sample_read(struct client *c, const struct str *topi
 	struct metadata_response *metadata;
 	struct err ignored = {0};
 
-	if (admin_metadata(c, topic, topic ? 1 : 0, arena, &metadata, &ignored) < 0)
+	denials_begin_probe();
+	int rc = admin_metadata(c, topic, topic ? 1 : 0, arena, &metadata, &ignored);
+	denials_end_probe();
+
+	if (rc < 0)
 		return (struct leader_sample){0};
 	return sample_leaders(metadata, arena);
 }

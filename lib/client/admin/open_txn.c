@@ -23,6 +23,7 @@ static int64_t open_txn_producer_id(struct admin_batch *batch, struct str topic,
 	struct describe_producers_request *request = WIRE_NEW(arena, describe_producers_request);
 	const struct call call = {.target = TO_LEADER(topic, partition),
 				  .api_key = API_DESCRIBE_PRODUCERS,
+				  .is_probe = true,
 				  .request = request};
 
 	request->topics = arena_zalloc(arena, sizeof(*request->topics));

@@ -217,7 +217,8 @@ static int rights_read_metadata(struct rights *r, struct client *c, struct arena
 				    .api_key = API_METADATA,
 				    .request = request,
 				    .version_min = 8,
-				    .version_max = 10};
+				    .version_max = 10,
+				    .is_probe = true};
 
 		request->allow_auto_topic_creation = false;
 		request->include_cluster_authorized_operations = true;
