@@ -1,6 +1,7 @@
 #include "transfer/log_sample.h"
 
 #include "client/admin/peek.h"
+#include "client/denials.h"
 #include "transfer/planner.h"
 
 #include <stdlib.h>
@@ -73,9 +74,11 @@ int log_sample_read(const struct log_sample *sample, struct err *err)
 	if (sample->part_count == 0)
 		return 0;
 	arena_init(&arena);
+	denials_begin_probe();
 	rc = sample_plan(sample, &peek, &ignored);
 	if (rc == 0 && peek.count > 0)
 		rc = peek_run(&peek, &ignored);
+	denials_end_probe();
 	for (size_t i = 0; rc == 0 && i < peek.count; i++) {
 		const struct peek_target *t = &peek.targets[i];
 

@@ -110,6 +110,8 @@ ROWS = [
     Row("export t@ --only topics", "Describe:t@ DescribeConfigs:t@"),
     Row("copy t@ n@ --group g@copy", "Read:t@ Write:n@ Read:g@copy Write:ids",
         "topics create n@ --wait"),
+    Row("copy t@ n@ --group g@copy --json --pipe 'jq -c .key=.value'",
+        "Read:t@ Write:n@ Read:g@copy Write:ids", "producer n@"),
     Row("backup saved@ -t t@", "Read:t@ DescribeConfigs:t@ Describe:cluster Describe:groups"),
     Row("restore saved@ --as n@ --dry-run",
         "Read:n@ Write:n@ Create:n@ DescribeConfigs:n@ Write:ids "
@@ -134,6 +136,7 @@ class SecureCluster(Cluster):
             "super.users": "User:ANONYMOUS",
             "group.initial.rebalance.delay.ms": 0,
             "transaction.state.log.min.isr": 1,
+            "num.partitions": 2,
             "kavka.shards": 1,
         })
         for topic in ("offsets.topic", "transaction.state.log"):
