@@ -287,8 +287,11 @@ static void deletion_start(struct remote_partition *rp, const struct partition *
 /* ---- Retention ------------------------------------------------------------------------------- */
 
 /* The replica may have missed an earlier leader's log start, or a time when tiering was off. So the
- * log start first moves past the deleted copies. */
-static void expire_retain(const struct remote_partition *rp, struct partition *p)
+ * log start first moves past the deleted copies.
+ *
+ * The limits apply only once per task interval, as in Apache Kafka. Every upload and deletion leads
+ * here too, and would otherwise delete replayed records before any consumer has read them. */
+static void expire_retain(struct remote_partition *rp, struct partition *p, int64_t now_ms)
 {
 	const struct tier_config *c = p->tier;
 	struct lineage lineage = remote_lineage(p);
@@ -302,6 +305,12 @@ static void expire_retain(const struct remote_partition *rp, struct partition *p
 		.bytes_max = INT64_MAX,
 	};
 
+	if (now_ms < rp->retain_at_ms) {
+		rp->expire_at_ms = MIN(rp->expire_at_ms, rp->retain_at_ms);
+		partition_move_start(p, retention.start_offset);
+		return;
+	}
+	rp->retain_at_ms = now_ms + task_interval_ms(rp->remote);
 	if (c->retention_bytes >= 0)
 		retention.bytes_max = c->retention_bytes - local.closed_bytes - local.active_bytes;
 	partition_move_start(p, catalog_retained_start(&rp->catalog, &lineage, &retention));
@@ -401,7 +410,7 @@ void expire_step(struct remote_partition *rp, struct partition *p)
 	if (p)
 		epochs_restore(rp, p);
 	if (p && partition_is_leader(p))
-		expire_retain(rp, p);
+		expire_retain(rp, p, now_ms);
 	if (p && p->log && partition_is_leader(p))
 		gap_report(rp, p);
 	if (!backoff_is_over(&rp->deletion_backoff, rp->remote))

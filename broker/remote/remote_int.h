@@ -119,6 +119,7 @@ struct remote_partition {
 	/* expire.c looks again at that time, or when one of the others has changed */
 	int64_t expire_at_ms;
 	struct expire_view expired_view;
+	int64_t retain_at_ms;      /* when retention.ms and retention.bytes are applied next */
 	int64_t orphaned_at_ms;    /* when this broker saw the latest tombstone */
 	int32_t gap_checked_epoch; /* a leader epoch, or -1 */
 

@@ -136,6 +136,15 @@ has_no_objects()
 	got "$T" | cmp - records
 }
 
+@test "tiered storage: an upload does not bring remote retention forward" {
+	BROKER=$(start_other "kavka.remote.storage.url=$PWD/store" \
+		remote.log.manager.task.interval.ms=3600000)
+	create retention.ms=1
+	put_remote 1 10
+	put_remote 11 20
+	offset_is earliest 0
+}
+
 @test "tiered storage: ListOffsets knows the tiers, and finds remote timestamps" {
 	create
 	put_remote 1 10
