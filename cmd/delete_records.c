@@ -4,7 +4,7 @@
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/records/ambiguous_time.h"
 #include "cmd/cli/subcommands.h"
 #include "cmd/cli/terminal/confirm.h"
 
@@ -268,13 +268,13 @@ static int topics_before(struct client *c, struct place before, struct position 
 static int before_check_zone(struct run *run, const char *text, struct client *c,
 			     const struct position *items, size_t count, struct err *err)
 {
-	struct zoneless time;
+	struct ambiguous_time time;
 	int64_t excess;
 
-	if (!zoneless_parse(&run->arena, text, &time))
+	if (!ambiguous_time_parse(&run->arena, text, &time))
 		return 0;
 
-	int rc = zoneless_count_excess(&time, c, items, count, &excess, err);
+	int rc = ambiguous_time_count_excess(&time, c, items, count, &excess, err);
 
 	if (rc < 0 && !time.is_future_only_as_utc && rc != E_INTERRUPTED) {
 		*err = (struct err){0}; /* only the note depends on the count */
@@ -782,14 +782,14 @@ static int purge_confirm(const struct deletion *d, const struct delete_records_a
 			 struct err *err)
 {
 	struct arena *a = &d->run->arena;
-	struct zoneless time;
+	struct ambiguous_time time;
 	const char *what = "all records", *names = args->topics.items[0];
 
 	if (args->yes || args->dry_run || !confirm_is_possible())
 		return 0;
 	if (opt_given(d->run, "before"))
 		what = arena_printf(a, "the records before %s%s", args->before,
-				    zoneless_parse(a, args->before, &time) ? " UTC" : "");
+				    ambiguous_time_parse(a, args->before, &time) ? " UTC" : "");
 	for (unsigned i = 1; i < args->topics.count; i++)
 		names = arena_printf(a, "%s, %s", names, args->topics.items[i]);
 	if (purge_print_count(d) == 0 && confirm(arena_printf(a, "Delete %s of %s?", what, names)))

@@ -3,7 +3,7 @@
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/records/ambiguous_time.h"
 
 #include "base/clock.h"
 #include "base/java_string.h"
@@ -45,8 +45,7 @@ static const struct opt offsets_opts[] = {
 	{"partitions", OPT_STRING, AT(partitions), .arg = "partition ids",
 	 .summary = "Only these partitions, such as 0,1",
 	 .help = "A comma-separated list of partitions to include."},
-	{"topic-partitions", OPT_STRING, AT(topic_partitions),
-	 .arg = "list",
+	{"topic-partitions", OPT_STRING, AT(topic_partitions), .arg = "list",
 	 .summary = "Topics with partitions, such as a:1,b:0-3",
 	 .help = "Topics with their partitions: a single partition, a range (end exclusive), or "
 		 "all, as in a:1,b:0-3,c,d:5-,e:-3."},
@@ -131,7 +130,7 @@ static int parse_time(const struct run *run, const char *text, int64_t *time, st
 	if (!run->is_apache && strpbrk(text, "0123456789")) {
 		int rc = place_parse_time(text, clock_wall_ms(), time, err);
 
-		zoneless_note(run, text);
+		ambiguous_time_note(run, text);
 		/* A date before 1970 must not become one of the special values. */
 		*time = MAX(*time, 0);
 		return rc;

@@ -7,7 +7,7 @@
  * first. */
 #include "cmd/backup/restore_int.h"
 #include "cmd/cli/connection/name_prefix.h"
-#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/records/ambiguous_time.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
@@ -679,7 +679,7 @@ static int restore_parse_until(struct restore *r, struct err *err)
 		return err_add(err, E_USAGE, "--until");
 	output_note(r->job.run, "selecting the records before %s",
 		    job_time_text(&r->job, r->until_ms));
-	zoneless_note(r->job.run, text);
+	ambiguous_time_note(r->job.run, text);
 	return 0;
 }
 

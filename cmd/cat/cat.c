@@ -2,7 +2,7 @@
 #include "cmd/cat/cat_int.h"
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/connection/tiered_store.h"
-#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/records/ambiguous_time.h"
 
 #include "backup/bucket.h"
 #include "base/clock.h"
@@ -87,8 +87,7 @@ static const struct opt_group cat_opt_groups[] = {
 	{"Tiered storage", "topic-id broker-config"},
 	{"Record formatting", "json format pretty output null"},
 	{"CSV output", CSV_OUTPUT_OPT_NAMES},
-	{"Deserialization and schemas",
-	 DECODING_OPT_NAMES " value-deserializer key-deserializer"},
+	{"Deserialization and schemas", DECODING_OPT_NAMES " value-deserializer key-deserializer"},
 	{"Message formatters (as in Apache's tool)", "formatter formatter-property"},
 	{0},
 };
@@ -441,9 +440,9 @@ static int cat_check(struct cat *c, struct err *err)
 		rc = cat_place(&c->until, c->args->until, "until", err);
 	if (rc == 0)
 		rc = time_window_init(&c->times, c->from, c->until, c->args->exact_times, err);
-	zoneless_note(c->run, c->args->since);
-	zoneless_note(c->run, c->args->offset);
-	zoneless_note(c->run, c->args->until);
+	ambiguous_time_note(c->run, c->args->since);
+	ambiguous_time_note(c->run, c->args->offset);
+	ambiguous_time_note(c->run, c->args->until);
 
 	const char *empty = place_explain_empty(c->from, c->until, clock_wall_ms());
 

@@ -1,5 +1,5 @@
 /* Times as the console prints them, and as \seek reads them back. */
-#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/records/ambiguous_time.h"
 #include "cmd/console/console_int.h"
 
 #include "base/units.h"
@@ -69,15 +69,15 @@ int shown_time_parse(struct arena *a, const char *text, int64_t now_ms, struct p
 		     const char **note, struct err *err)
 {
 	const char *time = text + (*text == '@');
-	struct zoneless zoneless;
+	struct ambiguous_time ambiguous;
 
 	*note = NULL;
 	if (fnmatch("[0-9]:[0-9][0-9]*", time, 0) == 0)
 		time = arena_printf(a, "0%s", time);
 	if (fnmatch("[0-9][0-9]:*", time, 0) == 0)
 		return time_of_day_parse(a, time, now_ms, out, note, err);
-	if (zoneless_parse(a, text, &zoneless))
+	if (ambiguous_time_parse(a, text, &ambiguous))
 		*note = arena_printf(a, "%s is read as UTC: %s; %s", time,
-				     time_text(a, zoneless.utc_ms, true), zoneless.advice);
+				     time_text(a, ambiguous.utc_ms, true), ambiguous.advice);
 	return place_parse(text, now_ms, out, err);
 }

@@ -3,7 +3,7 @@
 #include "cmd/cli/records/keep_progress.h"
 #include "cmd/cli/records/notice.h"
 #include "cmd/consumer/consumer_int.h"
-#include "cmd/consumer/legible.h"
+#include "cmd/consumer/display_setup.h"
 #include "cmd/consumer/report.h"
 #include "cmd/consumer/scan.h"
 
@@ -28,8 +28,7 @@ static const struct opt consumer_opts[] = {
 	 .summary = "Start at N, -N from the end, or @TIME",
 	 .help = "The start position: an offset, beginning (earliest), end (latest), stored, -N "
 		 "from the end, +N from the beginning, or @TIME."},
-	{"from-beginning", OPT_FLAG, AT(from_beginning),
-	 .summary = "Start at the earliest offset",
+	{"from-beginning", OPT_FLAG, AT(from_beginning), .summary = "Start at the earliest offset",
 	 .help = "Start at the earliest offset if the group has no committed offset."},
 	{"since", OPT_STRING, AT(since), .arg = "time", .flags = OPT_OWN,
 	 .summary = "Start at a time, such as 1h (ago)",
@@ -55,8 +54,8 @@ static const struct opt consumer_opts[] = {
 	{"sort", OPT_STRING, AT(sort), .arg = "order", .flags = OPT_OWN, .complete = COMPLETE_WORDS,
 	 .words = "time",
 	 .help = "With time, print the records of all partitions in timestamp order, and exit."},
-	{"max-memory", OPT_STRING, AT(max_memory), .arg = "size", .flags = OPT_OWN,
-	 .value = "1GiB", .needs = "latest sort",
+	{"max-memory", OPT_STRING, AT(max_memory), .arg = "size", .flags = OPT_OWN, .value = "1GiB",
+	 .needs = "latest sort",
 	 .help = "Fail if the records that --latest or --sort must hold exceed this size."},
 	{"partitioner", OPT_STRING, AT(partitioner_name), .arg = "client", .flags = OPT_OWN,
 	 .needs = "key", .complete = COMPLETE_WORDS, .words = KEY_PARTITIONER_WORDS,
@@ -66,12 +65,10 @@ static const struct opt consumer_opts[] = {
 	 .old = "count n", .min = -1, .max = INT32_MAX,
 	 .help = "Stop after this many records (also -n)."},
 	{"timeout-ms", OPT_INT, AT(timeout_ms), .arg = "timeout_ms", .min = INT64_MIN,
-	 .max = INT64_MAX,
-	 .summary = "Stop after this long without a record",
+	 .max = INT64_MAX, .summary = "Stop after this long without a record",
 	 .help = "Stop when no record has arrived for this long."},
-	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'G',
-	 .old = "g", .complete = COMPLETE_GROUP,
-	 .summary = "Join this group and commit offsets",
+	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'G', .old = "g",
+	 .complete = COMPLETE_GROUP, .summary = "Join this group and commit offsets",
 	 .help = "Join this consumer group and commit its offsets."},
 	{"no-commit", OPT_FLAG, AT(skips_commits), .flags = OPT_OWN,
 	 .help = "Read from the group's offsets without joining the group or committing."},
@@ -140,8 +137,7 @@ static const struct opt_group consumer_opt_groups[] = {
 	{"Keys and order", "latest sort partitioner max-memory"},
 	{"Record formatting", "json format pretty output null truncate"},
 	{"CSV output", CSV_OUTPUT_OPT_NAMES},
-	{"Deserialization and schemas",
-	 DECODING_OPT_NAMES " value-deserializer key-deserializer"},
+	{"Deserialization and schemas", DECODING_OPT_NAMES " value-deserializer key-deserializer"},
 	{"Message formatters (as in Apache's tool)",
 	 "formatter formatter-property formatter-config enable-systest-events"},
 	{0},
@@ -226,7 +222,7 @@ static int consumer_init_decoding(struct consuming *k, struct err *err)
 	else if (args->is_share ? !args->is_released : k->plan.commits)
 		serde_set_outage_policy(f->serde, OUTAGE_FAILS_FILTERS);
 	if (!args->exec)
-		legible_init(k->run, &k->decoding, &options);
+		display_setup(k->run, &k->decoding, &options);
 	return 0;
 }
 

@@ -5,11 +5,11 @@
 #include "cmd/consumer/consumer_int.h"
 #include "cmd/consumer/exec.h"
 #include "cmd/consumer/explain.h"
-#include "cmd/consumer/held.h"
+#include "cmd/consumer/blocked_reads.h"
 #include "cmd/consumer/report.h"
 #include "cmd/consumer/scan.h"
 #include "cmd/consumer/taking.h"
-#include "cmd/consumer/unprinted.h"
+#include "cmd/consumer/commit_gaps.h"
 
 #include "base/clock.h"
 #include "client/admin/admin.h"
@@ -558,8 +558,8 @@ static int consuming_print_partial(struct consuming *k, struct err *err)
  * error of printing. */
 static int consuming_conclude(struct consuming *k, int rc, struct err *err)
 {
-	bool is_partial = rc == E_INTERRUPTED && signals_number() == SIGINT && k->has_begun &&
-			  !k->exec;
+	bool is_partial =
+		rc == E_INTERRUPTED && signals_number() == SIGINT && k->has_begun && !k->exec;
 	/* --timeout-ms may end the wait for an --until that lies ahead. */
 	bool has_ended = rc == 0 || (k->is_idle && !k->plan.is_snapshot);
 	struct err print_err = {0};
@@ -614,7 +614,7 @@ static int consuming_check_idle(struct consuming *k, struct err *err)
  * acquisition locks counts as the end of --timeout-ms. */
 static void consuming_end_search(struct consuming *k, const struct err *why)
 {
-	bool has_missed = held_report_search(k);
+	bool has_missed = blocked_reads_report_search(k);
 
 	if (has_missed || k->is_idle || !opt_given(k->run, "timeout-ms") || k->args->timeout_ms < 0)
 		return;
@@ -649,7 +649,7 @@ static int consuming_end(struct consuming *k, int rc, const struct err *err)
 	k->is_ending = true;
 	close_rc = consumer_close(k->consumer, &close_err);
 	if (close_rc == 0) {
-		unprinted_report_filtered(k);
+		commit_gaps_report_filtered(k);
 		explain_unread(k);
 	}
 	code = consumer_report_summary(k, rc, err, close_rc < 0 ? &close_err : NULL, code);
@@ -709,13 +709,13 @@ int consuming_run(struct consuming *k)
 	}
 	rc = consuming_conclude(k, rc, &err);
 	if (rc == 0 && !k->writer.is_gone && (k->collector || consuming_wants_more(k)))
-		held_report_range(k);
+		blocked_reads_report_range(k);
 	if (rc == 0 && k->args->follows)
 		rc = consuming_follow(k, &err);
 	if (k->is_idle && k->args->policy->timeout_requires_catch_up) {
 		k->is_idle = consuming_check_idle(k, &err) == 0;
 		if (k->is_idle)
-			held_report_idle(k);
+			blocked_reads_report_idle(k);
 		else
 			rc = err.code;
 	}

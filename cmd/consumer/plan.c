@@ -1,5 +1,5 @@
 #include "cmd/consumer/plan.h"
-#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/records/ambiguous_time.h"
 #include "cmd/consumer/consumer_int.h"
 
 #include "base/clock.h"
@@ -230,10 +230,10 @@ void consumer_plan_warn(const struct consumer_plan *plan, const struct run *run,
 {
 	const char *empty = args->is_tail || args->follows ? NULL : plan_explain_empty(plan);
 
-	zoneless_note(run, args->since);
+	ambiguous_time_note(run, args->since);
 	for (unsigned i = 0; i < args->offsets.count; i++)
-		zoneless_note(run, args->offsets.items[i]);
-	zoneless_note(run, args->until);
+		ambiguous_time_note(run, args->offsets.items[i]);
+	ambiguous_time_note(run, args->until);
 	if (empty)
 		output_note(run, "%s", empty);
 	/* Also with --quiet: the application that owns the group would lose records. */

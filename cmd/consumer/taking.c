@@ -1,7 +1,7 @@
 #include "cmd/consumer/taking.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/terminal/interactive.h"
-#include "cmd/consumer/unprinted.h"
+#include "cmd/consumer/commit_gaps.h"
 
 #include "base/buf.h"
 #include "base/clock.h"
@@ -375,7 +375,7 @@ int taking_begin(struct consuming *k, struct err *err)
 	k->range.stops_at_end = k->plan.is_snapshot;
 	k->range.ignores_timestamps = k->plan.times.is_exact;
 	k->range.is_tail = args->is_tail;
-	k->range.starting = unprinted_check_starts;
+	k->range.starting = commit_gaps_check_starts;
 	k->range.ctx = k;
 	if (args->policy->recovers_positions) {
 		k->range.missing = taking_missing;

@@ -6,7 +6,7 @@
 #include "cmd/cli/records/caveats.h"
 #include "cmd/cli/records/decoding.h"
 #include "cmd/cli/records/keep_progress.h"
-#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/records/ambiguous_time.h"
 #include "cmd/cli/terminal/progress.h"
 #include "cmd/copy/copying.h"
 
@@ -298,8 +298,8 @@ static int copy_options(struct copy *c, struct err *err)
 		return err->code;
 	if (args->to_origin && args->json)
 		c->format = OUTPUT_JSON;
-	zoneless_note(run, args->offset);
-	zoneless_note(run, args->until);
+	ambiguous_time_note(run, args->offset);
+	ambiguous_time_note(run, args->until);
 	return copy_places(args, o, err);
 }
 

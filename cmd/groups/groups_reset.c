@@ -2,7 +2,7 @@
  * select their partitions, compute the offsets. That is the plan, which a dry run prints and
  * --execute commits. A group that fails is reported and dropped from it. */
 #include "cmd/cli/admin/risks.h"
-#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/records/ambiguous_time.h"
 #include "cmd/groups/groups_int.h"
 #include "cmd/groups/groups_undo.h"
 
@@ -405,20 +405,20 @@ int reset_warn_of_zone(struct groups *g, const struct position *items, size_t co
 		       struct err *err)
 {
 	const char *text = g->args->to ? g->args->to : g->args->to_datetime;
-	struct zoneless time;
+	struct ambiguous_time time;
 	struct err why = {0};
 	int64_t excess;
 
-	if (g->run->is_apache || !zoneless_parse(g->arena, text, &time) ||
+	if (g->run->is_apache || !ambiguous_time_parse(g->arena, text, &time) ||
 	    !time.is_future_only_as_utc)
 		return 0;
 
-	int rc = zoneless_count_excess(&time, g->client, items, count, &excess, &why);
+	int rc = ambiguous_time_count_excess(&time, g->client, items, count, &excess, &why);
 
 	if (rc == E_INTERRUPTED)
 		return err_set(err, rc, "%s", err_text(rc));
 	if (rc < 0)
-		zoneless_note(g->run, text);
+		ambiguous_time_note(g->run, text);
 	else if (excess > 0)
 		output_warn(g->run,
 			    "%s is read as UTC, lies in the future and skips up to %" PRId64

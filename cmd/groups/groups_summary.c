@@ -3,7 +3,7 @@
 #include "cmd/cli/terminal/view.h"
 
 #include "base/mem.h"
-#include "monitor/glance.h"
+#include "monitor/timed_reader.h"
 #include "output/escape.h"
 #include "output/print.h"
 
@@ -12,7 +12,7 @@
 #define TOPICS_SHOWN_MAX 2
 
 /* Completes the groups as far as possible, and returns the state of their topics. */
-static struct cluster_state summary_read(struct groups *g, struct glance *glance,
+static struct cluster_state summary_read(struct groups *g, struct timed_reader *reader,
 					 struct group_view *views, size_t count)
 {
 	const struct group_query query = {.types = GROUPS_ALL, .with_offsets = true};
@@ -20,11 +20,11 @@ static struct cluster_state summary_read(struct groups *g, struct glance *glance
 	struct str *names = NULL;
 	size_t name_count = 0, cap = 0;
 
-	glance_step(glance, 50);
+	timed_reader_step(reader, 50);
 	if (needs_reading &&
-	    (count > glance->group_count_max ||
+	    (count > reader->group_count_max ||
 	     admin_groups_read(g->client, &query, views, count, g->arena, NULL) < 0))
-		glance->is_cut_short = true;
+		reader->is_cut_short = true;
 	for (size_t i = 0; i < count; i++) {
 		struct str *topics;
 		size_t topic_count = group_view_input_topics(&views[i], g->arena, &topics);
@@ -36,12 +36,12 @@ static struct cluster_state summary_read(struct groups *g, struct glance *glance
 	}
 	if (names)
 		name_count = names_sort_unique(names, name_count);
-	glance_step(glance, 100);
+	timed_reader_step(reader, 100);
 
-	struct cluster_state state = glance_topics(glance, names, name_count);
+	struct cluster_state state = timed_reader_topics(reader, names, name_count);
 
 	free(names);
-	glance_read(glance, &state, STATE_OFFSETS, 100);
+	timed_reader_read(reader, &state, STATE_OFFSETS, 100);
 	return state;
 }
 
@@ -70,27 +70,28 @@ void groups_summarize_list(struct groups *g, struct group_view *views, size_t co
 	const char **members = arena_array(a, count + 1, sizeof(*members));
 	const char **lags = arena_array(a, count + 1, sizeof(*lags));
 	const char **topics = arena_array(a, count + 1, sizeof(*topics));
-	struct glance glance;
+	struct timed_reader reader;
 
 	if (count > 0)
 		qsort(views, count, sizeof(*views), str_order);
-	glance_init(&glance, g->client, opt_given(g->run, "timeout") ? g->args->timeout_ms : 0);
+	timed_reader_init(&reader, g->client,
+			  opt_given(g->run, "timeout") ? g->args->timeout_ms : 0);
 
 	struct grid grid = groups_list_grid(a, views, (unsigned)count);
-	struct cluster_state state = summary_read(g, &glance, views, count);
+	struct cluster_state state = summary_read(g, &reader, views, count);
 
 	for (size_t i = 0; i < count; i++) {
 		if (views[i].members && !views[i].error)
 			members[i] = grid_int(&grid, views[i].member_count);
-		lags[i] = glance_lag_text(a, glance_lag(&state, &views[i], STR_NULL));
+		lags[i] = timed_reader_lag_text(a, timed_reader_lag(&state, &views[i], STR_NULL));
 		topics[i] = summary_topics(a, &views[i]);
 	}
 	view_add_column(&grid, ">MEMBERS", members);
 	view_add_column(&grid, ">LAG", lags);
 	view_add_column(&grid, "TOPICS", topics);
 	grid_print(&grid);
-	view_note_skipped(g->run, &glance);
-	glance_fini(&glance);
+	view_note_skipped(g->run, &reader);
+	timed_reader_fini(&reader);
 }
 
 void groups_summarize(struct groups *g, const struct group_view *view)
@@ -107,6 +108,6 @@ void groups_summarize(struct groups *g, const struct group_view *view)
 	view_field(a,
 		   "Assignor:", view->strategy.len ? escape_terminal_str(a, view->strategy) : "-");
 	view_field(a, "Total lag:",
-		   arena_printf(a, "%s%s", glance_lag_text(a, group_lag(view)),
+		   arena_printf(a, "%s%s", timed_reader_lag_text(a, group_lag(view)),
 				g->is_visible_only ? " in visible topics" : ""));
 }

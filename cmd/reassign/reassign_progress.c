@@ -4,7 +4,7 @@
 
 #include "base/topic_partition.h"
 #include "client/admin/admin_log_dirs.h"
-#include "monitor/glance.h"
+#include "monitor/timed_reader.h"
 #include "output/size_text.h"
 
 #include <stdlib.h>
@@ -40,7 +40,7 @@ static void copies_take(struct copy *copies, size_t count, int32_t broker,
 	}
 }
 
-static void copies_read(struct copy *copies, size_t count, struct glance *g)
+static void copies_read(struct copy *copies, size_t count, struct timed_reader *g)
 {
 	struct arena *a = &g->batch.arena;
 	struct position *positions = arena_array(a, count + 1, sizeof(*positions));
@@ -51,9 +51,9 @@ static void copies_read(struct copy *copies, size_t count, struct glance *g)
 		positions[i] =
 			(struct position){.topic = names[i], .partition = copies[i].partition};
 	}
-	glance_step(g, 100);
+	timed_reader_step(g, 100);
 
-	struct cluster_state state = glance_topics(g, names, names_sort_unique(names, count));
+	struct cluster_state state = timed_reader_topics(g, names, names_sort_unique(names, count));
 	const void *request = admin_log_dirs_request(a, positions, count);
 	struct call *calls;
 	size_t call_count = cluster_state_calls(&state, STATE_SIZES, &calls);
@@ -71,7 +71,7 @@ static void copies_read(struct copy *copies, size_t count, struct glance *g)
 		started[i] = admin_batch_add(&g->batch, calls[i]);
 	}
 	for (size_t i = 0; i < call_count; i++) {
-		if (!glance_await(g, started[i]))
+		if (!timed_reader_await(g, started[i]))
 			continue;
 
 		const struct describe_log_dirs_response *r =
@@ -90,7 +90,7 @@ void reassign_add_progress(struct reassign *r,
 	struct copy *copies = arena_array(r->arena, r->grid.row_count + 1, sizeof(*copies));
 	const char **copied = arena_array(r->arena, r->grid.row_count + 1, sizeof(*copied));
 	const char **remaining = arena_array(r->arena, r->grid.row_count + 1, sizeof(*remaining));
-	struct glance glance;
+	struct timed_reader reader;
 	size_t count = 0;
 
 	for (int32_t t = 0; t < current->topics_count; t++)
@@ -102,10 +102,11 @@ void reassign_add_progress(struct reassign *r,
 					   current->topics[t].partitions[i].adding_replicas_count},
 				.leader_bytes = -1,
 			};
-	glance_init(&glance, r->client, opt_given(r->run, "timeout") ? r->args->timeout_ms : 0);
-	copies_read(copies, count, &glance);
-	view_note_skipped(r->run, &glance);
-	glance_fini(&glance);
+	timed_reader_init(&reader, r->client,
+			  opt_given(r->run, "timeout") ? r->args->timeout_ms : 0);
+	copies_read(copies, count, &reader);
+	view_note_skipped(r->run, &reader);
+	timed_reader_fini(&reader);
 	for (size_t i = 0; i < count; i++) {
 		const struct copy *c = &copies[i];
 		int64_t left_bytes = c->leader_bytes * c->adding.count - c->copied_bytes;

@@ -3,7 +3,7 @@
  * A partition is read up to the last stable offset that it had at the start. One that fails is left
  * out, and the others go on. */
 #include "cmd/cli/process/signals.h"
-#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/records/ambiguous_time.h"
 #include "cmd/cli/terminal/progress.h"
 #include "cmd/topics/analysis.h"
 #include "cmd/topics/topics_int.h"
@@ -84,8 +84,8 @@ int topics_analyze_check(struct topics *t, struct err *err)
 		return E_USAGE;
 	if (args->since && place_parse_since(args->since, clock_wall_ms(), &t->from, err) < 0)
 		return err_add(err, E_USAGE, "--since");
-	zoneless_note(t->run, args->since ? args->since : args->offset);
-	zoneless_note(t->run, args->until);
+	ambiguous_time_note(t->run, args->since ? args->since : args->offset);
+	ambiguous_time_note(t->run, args->until);
 	if (analyze_place(t->run, "until", args->until ? args->until : "end", &t->until, err) < 0)
 		return E_USAGE;
 	return time_window_init(&t->times, t->from, t->until, args->exact_times, err);

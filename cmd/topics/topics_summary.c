@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "client/admin/admin_group_view.h"
 #include "client/admin/admin_log_dirs.h"
-#include "monitor/glance.h"
+#include "monitor/timed_reader.h"
 #include "monitor/last_write.h"
 #include "output/escape.h"
 #include "output/print.h"
@@ -19,7 +19,7 @@
 
 struct summary {
 	struct arena *arena;
-	struct glance glance;
+	struct timed_reader reader;
 	struct cluster_state state; /* of the one topic */
 	struct last_write write;
 };
@@ -48,7 +48,7 @@ static bool summary_narrow(struct summary *s, struct call *call)
 
 static void summary_read(struct summary *s)
 {
-	struct glance *g = &s->glance;
+	struct timed_reader *g = &s->reader;
 	struct call *calls;
 	size_t count = cluster_state_calls(&s->state, STATE_CONFIGS | STATE_SIZES, &calls);
 	struct call **started = arena_array(s->arena, count + 1, sizeof(struct call *));
@@ -59,13 +59,13 @@ static void summary_read(struct summary *s)
 		if (calls[i].api_key != API_DESCRIBE_LOG_DIRS || summary_narrow(s, &calls[i]))
 			started[i] = admin_batch_add(&g->batch, calls[i]);
 	client_want_topic(g->batch.client, s->state.topics->name, false);
-	glance_read(g, &s->state, STATE_GROUPS | STATE_MEMBERS, 60);
-	glance_read(g, &s->state, STATE_OFFSETS, 60);
-	glance_step(g, 100);
+	timed_reader_read(g, &s->state, STATE_GROUPS | STATE_MEMBERS, 60);
+	timed_reader_read(g, &s->state, STATE_OFFSETS, 60);
+	timed_reader_step(g, 100);
 	if (last_writes_read(&g->batch, &peek, &s->write, 1, &why) < 0)
 		s->write.status = LAST_WRITE_UNAVAILABLE;
 	for (size_t i = 0; i < count; i++)
-		if (started[i] && glance_await(g, started[i]))
+		if (started[i] && timed_reader_await(g, started[i]))
 			cluster_state_take(&s->state, started[i], NULL);
 }
 
@@ -163,7 +163,7 @@ static void summary_print_groups(struct summary *s)
 
 		if (bsearch(&name, topics, topic_count, sizeof(*topics), str_order))
 			readers[count++] =
-				(struct topic_reader){group, glance_lag(state, group, name)};
+				(struct topic_reader){group, timed_reader_lag(state, group, name)};
 	}
 	qsort(readers, count, sizeof(*readers), topic_reader_order);
 	for (size_t i = 0; i < count && i < GROUPS_SHOWN_MAX; i++)
@@ -171,7 +171,7 @@ static void summary_print_groups(struct summary *s)
 			   arena_printf(a, "%s (%.*s, lag %s)",
 					escape_terminal_str(a, readers[i].group->id),
 					STR(readers[i].group->state),
-					glance_lag_text(a, readers[i].lag)));
+					timed_reader_lag_text(a, readers[i].lag)));
 	if (count > GROUPS_SHOWN_MAX)
 		view_field(a, "",
 			   arena_printf(a, "and %zu more: kavka groups list --topic %.*s",
@@ -218,7 +218,7 @@ void topics_print_summary(struct topics *t, const struct metadata_response_topic
 	metadata.topics = arena_memdup(a, topic, sizeof(*topic));
 	metadata.topics_count = 1;
 	s.state = cluster_state_of(a, &metadata);
-	glance_init(&s.glance, t->client, t->args->cluster.timeout_ms);
+	timed_reader_init(&s.reader, t->client, t->args->cluster.timeout_ms);
 	summary_read(&s);
 
 	summary_print_partitions(&s, partitions);
@@ -232,6 +232,6 @@ void topics_print_summary(struct topics *t, const struct metadata_response_topic
 	view_field(a,
 		   "Overrides:", overrides ? overrides : summary_unknown(&s.state.facts.configs));
 	summary_print_groups(&s);
-	view_note_skipped(t->run, &s.glance);
-	glance_fini(&s.glance);
+	view_note_skipped(t->run, &s.reader);
+	timed_reader_fini(&s.reader);
 }

@@ -1,6 +1,6 @@
 #include "cmd/wait/records.h"
 #include "cmd/cli/process/signals.h"
-#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/records/ambiguous_time.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
@@ -64,7 +64,7 @@ int wait_records_init(struct wait_records *r, struct run *run, const struct clus
 	}
 	if (r->since && place_parse_since(r->since, clock_wall_ms(), &r->from, err) < 0)
 		return err_add(err, E_USAGE, "--since");
-	zoneless_note(run, r->since);
+	ambiguous_time_note(run, r->since);
 
 	int rc = time_window_init(&r->times, r->from, (struct place){0}, r->since != NULL, err);
 

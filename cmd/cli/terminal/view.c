@@ -1,6 +1,6 @@
 #include "cmd/cli/terminal/view.h"
 
-#include "monitor/glance.h"
+#include "monitor/timed_reader.h"
 #include "output/escape.h"
 #include "output/print.h"
 #include "output/text_width.h"
@@ -20,9 +20,9 @@ bool view_is_shown(const struct run *run, const struct output_args *args)
 	return format == OUTPUT_TABLE;
 }
 
-void view_note_skipped(const struct run *run, const struct glance *glance)
+void view_note_skipped(const struct run *run, const struct timed_reader *reader)
 {
-	if (glance->is_cut_short && !opt_given(run, "timeout"))
+	if (reader->is_cut_short && !opt_given(run, "timeout"))
 		output_note(run, "skipped slow or costly details; --timeout 30000 reads them");
 }
 

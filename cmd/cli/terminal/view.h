@@ -6,12 +6,12 @@
 
 #include "cmd/cli/output.h"
 
-struct glance;
+struct timed_reader;
 
 /* False in a pipe, with --output and under Apache's names. */
 bool view_is_shown(const struct run *run, const struct output_args *args);
-/* Names the option that shows the details, if the glance has skipped any. */
-void view_note_skipped(const struct run *run, const struct glance *glance);
+/* Names the option that shows the details, if the reader has skipped any. */
+void view_note_skipped(const struct run *run, const struct timed_reader *reader);
 
 /* Appends a column with a cell for each row. NULL is "unknown". */
 void view_add_column(struct grid *g, const char *title, const char *const *cells);

@@ -1,4 +1,4 @@
-#include "cmd/consumer/unprinted.h"
+#include "cmd/consumer/commit_gaps.h"
 
 #include "client/admin/admin_group.h"
 #include "range/bounds.h"
@@ -9,9 +9,9 @@
 #define COORDINATOR_PATIENCE_MS 5000
 
 /* Adds the offsets between the group's and the starts, as far as the logs still have them. */
-static int unprinted_count_gaps(struct consuming *k, struct admin_batch *batch,
-				const struct position *starts, size_t count,
-				struct skipped *skipped, struct err *err)
+static int commit_gaps_count(struct consuming *k, struct admin_batch *batch,
+			     const struct position *starts, size_t count, struct skipped *skipped,
+			     struct err *err)
 {
 	const struct group_query query = {.with_offsets = true,
 					  .partitions = starts,
@@ -54,7 +54,7 @@ static bool starts_may_skip(const struct position *starts, size_t count)
 	return false;
 }
 
-int unprinted_check_starts(void *ctx, const struct position *parts, size_t count, struct err *err)
+int commit_gaps_check_starts(void *ctx, const struct position *parts, size_t count, struct err *err)
 {
 	struct consuming *k = ctx;
 	struct skipped skipped = {0};
@@ -65,7 +65,7 @@ int unprinted_check_starts(void *ctx, const struct position *parts, size_t count
 		return 0;
 	admin_batch_init(&batch, k->connection.client, true);
 
-	int rc = unprinted_count_gaps(k, &batch, parts, count, &skipped, &why);
+	int rc = commit_gaps_count(k, &batch, parts, count, &skipped, &why);
 
 	if (skipped.count > 0) {
 		progress_hide(&k->progress);
@@ -81,7 +81,7 @@ int unprinted_check_starts(void *ctx, const struct position *parts, size_t count
 	return rc == E_INTERRUPTED ? err_set(err, rc, "%s", err_text(rc)) : 0;
 }
 
-void unprinted_report_filtered(const struct consuming *k)
+void commit_gaps_report_filtered(const struct consuming *k)
 {
 	const struct consumer_args *args = k->args;
 	int64_t count = k->filtered.count;

@@ -1,4 +1,4 @@
-#include "cmd/consumer/held.h"
+#include "cmd/consumer/blocked_reads.h"
 
 #include "client/admin/open_txn.h"
 #include "client/admin/peek.h"
@@ -8,7 +8,7 @@
 #include <inttypes.h>
 
 /* The positions are last stable offsets. Their topic names must survive a rebalance. */
-static void held_report(struct consuming *k, const struct position *held, size_t count)
+static void blocked_reads_report(struct consuming *k, const struct position *held, size_t count)
 {
 	size_t named_count = MIN(count, (size_t)OPEN_TXN_LABELS_MAX);
 
@@ -26,7 +26,7 @@ static void held_report(struct consuming *k, const struct position *held, size_t
 			    count);
 }
 
-void held_report_range(struct consuming *k)
+void blocked_reads_report_range(struct consuming *k)
 {
 	struct arena *arena = &k->run->arena;
 	struct position *held = arena_array(arena, k->range.parts.count, sizeof(*held));
@@ -39,10 +39,10 @@ void held_report_range(struct consuming *k)
 				(struct position){.topic = str_dup(arena, str_of(part->key.topic)),
 						  .partition = part->key.partition,
 						  .offset = part->tail_offset};
-	held_report(k, held, count);
+	blocked_reads_report(k, held, count);
 }
 
-void held_report_idle(struct consuming *k)
+void blocked_reads_report_idle(struct consuming *k)
 {
 	if (!consumer_plan_reads_committed(&k->plan))
 		return;
@@ -71,10 +71,10 @@ void held_report_idle(struct consuming *k)
 		at[i].offset = logs[i].log_end_offset;
 		at[held_count++] = at[i];
 	}
-	held_report(k, at, held_count);
+	blocked_reads_report(k, at, held_count);
 }
 
-bool held_report_search(struct consuming *k)
+bool blocked_reads_report_search(struct consuming *k)
 {
 	struct arena *arena = &k->run->arena;
 	size_t count = consumer_assignment(k->consumer, NULL, 0);

@@ -1,4 +1,4 @@
-#include "cmd/consumer/legible.h"
+#include "cmd/consumer/display_setup.h"
 
 #include "cmd/cli/output.h"
 
@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-static void legible_check_format(const struct run *run, const char *format)
+static void display_check_format(const struct run *run, const char *format)
 {
 	if (!format || !word_in(FORMATTER_OUTPUT_WORDS, format, strlen(format)))
 		return;
@@ -14,13 +14,14 @@ static void legible_check_format(const struct run *run, const char *format)
 		    format, format, strcmp(format, "json") == 0 ? "" : "output ", format);
 }
 
-void legible_init(const struct run *run, struct decoding *d, const struct decoding_options *options)
+void display_setup(const struct run *run, struct decoding *d,
+		   const struct decoding_options *options)
 {
 	enum formatter_kind kind = d->formatter.kind;
 
 	if (run->is_apache || options->confluent_format)
 		return;
-	legible_check_format(run, options->formatter->format);
+	display_check_format(run, options->formatter->format);
 	if (print_to_terminal() &&
 	    (kind == FORMAT_DEFAULT || kind == FORMAT_TABLE || kind == FORMAT_TEMPLATE))
 		decoding_extend_display(d, options);

@@ -1,4 +1,4 @@
-#include "cmd/cli/records/zoneless.h"
+#include "cmd/cli/records/ambiguous_time.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
 
@@ -28,7 +28,7 @@ static long zone_offset_of_clock_s(time_t clock_s)
 	return zone_offset_s(clock_s - zone_offset_s(clock_s - DAY_S));
 }
 
-bool zoneless_parse(struct arena *a, const char *text, struct zoneless *out)
+bool ambiguous_time_parse(struct arena *a, const char *text, struct ambiguous_time *out)
 {
 	int64_t now_ms = clock_wall_ms(), utc_ms;
 
@@ -57,9 +57,9 @@ bool zoneless_parse(struct arena *a, const char *text, struct zoneless *out)
 	return true;
 }
 
-int zoneless_count_excess(const struct zoneless *time, struct client *c,
-			  const struct position *parts, size_t count, int64_t *excess,
-			  struct err *err)
+int ambiguous_time_count_excess(const struct ambiguous_time *time, struct client *c,
+				const struct position *parts, size_t count, int64_t *excess,
+				struct err *err)
 {
 	const struct place local = {PLACE_TIME, MAX(time->local_ms, (int64_t)0)};
 	const struct place utc = {PLACE_TIME, time->utc_ms};
@@ -93,13 +93,13 @@ int zoneless_count_excess(const struct zoneless *time, struct client *c,
 	return rc;
 }
 
-void zoneless_note(const struct run *run, const char *text)
+void ambiguous_time_note(const struct run *run, const char *text)
 {
-	struct zoneless time;
+	struct ambiguous_time time;
 	struct arena arena;
 
 	arena_init(&arena);
-	if (zoneless_parse(&arena, text, &time) && time.is_future_only_as_utc)
+	if (ambiguous_time_parse(&arena, text, &time) && time.is_future_only_as_utc)
 		output_note(run, "%s is read as UTC, and lies in the future; %s", text,
 			    time.advice);
 	arena_fini(&arena);

@@ -1,0 +1,129 @@
+#include "monitor/timed_reader.h"
+
+#include "base/clock.h"
+#include "client/admin/admin_group_view.h"
+#include "client/denials.h"
+
+#define BUDGET_MS 900
+#define GROUP_COUNT_MAX 1000
+#define PARTITION_COUNT_MAX 10000
+
+static void timed_reader_expire(struct timer *timer)
+{
+	struct timed_reader *r = CONTAINER_OF(timer, struct timed_reader, timer);
+
+	r->is_cut_short = true;
+	client_interrupt(r->batch.client);
+	/* An interrupt ends only one wait. */
+	client_timer_start(r->batch.client, timer, 1);
+}
+
+void timed_reader_init(struct timed_reader *r, struct client *client, int64_t timeout_ms)
+{
+	*r = (struct timed_reader){
+		.group_count_max = timeout_ms > 0 ? SIZE_MAX : GROUP_COUNT_MAX,
+		.partition_count_max = timeout_ms > 0 ? SIZE_MAX : PARTITION_COUNT_MAX,
+		.timer.fire = timed_reader_expire,
+		.deadline_ms = clock_mono_ms() +
+			       (timeout_ms > 0 ? MIN(timeout_ms, (int64_t)INT32_MAX) : BUDGET_MS),
+	};
+	admin_batch_init(&r->batch, client, true);
+	denials_begin_probe();
+}
+
+static void timed_reader_end_step(struct timed_reader *r)
+{
+	client_timer_stop(r->batch.client, &r->timer);
+	client_sleep(r->batch.client, 0); /* consumes a pending interrupt */
+}
+
+void timed_reader_fini(struct timed_reader *r)
+{
+	timed_reader_end_step(r);
+	admin_batch_fini(&r->batch);
+	denials_end_probe();
+}
+
+void timed_reader_step(struct timed_reader *r, int percent)
+{
+	timed_reader_end_step(r);
+	client_timer_start(r->batch.client, &r->timer,
+			   (r->deadline_ms - clock_mono_ms()) * percent / 100);
+}
+
+void timed_reader_read(struct timed_reader *r, struct cluster_state *s, unsigned parts, int percent)
+{
+	if ((parts & STATE_OFFSETS) && cluster_state_partition_count(s) > r->partition_count_max) {
+		r->is_cut_short = true;
+		parts &= ~(unsigned)STATE_OFFSETS;
+	}
+	s->group_count_max = r->group_count_max;
+	timed_reader_step(r, percent);
+	if (cluster_state_read(s, r->batch.client, parts, NULL) < 0 ||
+	    ((parts & STATE_GROUPS) && s->facts.groups.status == FACT_UNREAD))
+		r->is_cut_short = true;
+}
+
+bool timed_reader_await(struct timed_reader *r, struct call *call)
+{
+	return admin_batch_await(&r->batch, call, NULL) != E_INTERRUPTED;
+}
+
+struct cluster_state timed_reader_topics(struct timed_reader *r, const struct str *names,
+					 size_t count)
+{
+	static const struct metadata_response none;
+	struct arena *a = &r->batch.arena;
+
+	if (count > r->partition_count_max) {
+		r->is_cut_short = true;
+	} else if (count > 0) {
+		struct call *call = admin_batch_add(&r->batch, metadata_call(a, names, count));
+
+		if (admin_batch_await(&r->batch, call, NULL) == 0)
+			return cluster_state_of(a, call->response);
+	}
+	return cluster_state_of(a, &none);
+}
+
+/* A topic without metadata counts as one partition of unknown lag. */
+static int32_t timed_reader_partition_count(void *ctx, struct str topic)
+{
+	const struct cluster_topic *t = cluster_state_topic(ctx, topic);
+
+	return t ? t->partition_count : 1;
+}
+
+struct lag_sum timed_reader_lag(struct cluster_state *s, const struct group_view *group,
+				struct str topic)
+{
+	if (group->error || !group->offsets || !group->members)
+		return (struct lag_sum){.has_unknown = true};
+
+	struct position *all;
+	size_t count = lag_partitions(group, timed_reader_partition_count, s, s->arena, &all);
+	struct lag_sum sum = {0};
+
+	for (size_t i = 0; i < count; i++) {
+		if (!str_is_null(topic) && str_cmp(topic, all[i].topic) != 0)
+			continue;
+
+		const struct cluster_topic *t = cluster_state_topic(s, all[i].topic);
+		const struct cluster_partition *p =
+			t ? cluster_topic_partition(t, all[i].partition) : NULL;
+		struct position start = all[i], end = all[i];
+
+		start.offset = p ? p->start_offset : -1;
+		end.offset = p ? p->end_offset : -1;
+		lag_sum_add(&sum, lag_of_partition(lag_offsets_of(group, &start, &end)));
+	}
+	return sum;
+}
+
+const char *timed_reader_lag_text(struct arena *a, struct lag_sum lag)
+{
+	char text[FIGURE_MAX];
+
+	lag_sum_text(text, lag, false);
+	return text[0] == '-' ? "unknown" : arena_strdup(a, text);
+}
