@@ -2,6 +2,7 @@
 #include "cmd/copy/copy_int.h"
 
 #include "client/admin/admin.h"
+#include "client/denials.h"
 #include "transfer/group_list.h"
 
 /* How long the target keeps the copy of a source record; 0: not known. */
@@ -42,6 +43,7 @@ static bool target_is_consumed(struct copying *c, const struct copy_target *targ
 	int rc;
 
 	arena_init(&arena);
+	denials_begin_probe();
 	rc = group_list_add(&list, c->target.client, &arena, &ignored);
 	groups = arena_array(&arena, list.count + 1, sizeof(*groups));
 	for (size_t i = 0; i < list.count; i++)
@@ -49,6 +51,7 @@ static bool target_is_consumed(struct copying *c, const struct copy_target *targ
 	if (rc == 0)
 		rc = admin_groups_read(c->target.client, &query, groups, list.count, &arena,
 				       &ignored);
+	denials_end_probe();
 	for (size_t i = 0; rc == 0 && i < list.count; i++)
 		is_consumed |= group_has_consumed(&groups[i], target);
 	arena_fini(&arena);

@@ -203,6 +203,20 @@ delete()
 	has a "$T-to" 4
 }
 
+@test "copy: the report of an emptied target asks for no right on other groups" {
+	create a "$T"
+	a copy "$T" "$T-to"
+	a groups reset "$T" --topic "$T-to" --to-earliest --execute
+	empty a "$T-to"
+	a acls add --group "$T" --deny-principal 'User:*' --operation describe
+	wait_for 60 eval "! a groups describe $T"
+	run -7 a copy "$T" "$T-to"
+	a acls remove --group "$T" --force
+	wait_for 60 a groups describe "$T"
+	out_has "$T-to was emptied"
+	[[ $output != *denied* ]]
+}
+
 @test "copy: records that were deleted before their turn make one run partial" {
 	create a "$T"
 	a copy "$T" "$T-to"
