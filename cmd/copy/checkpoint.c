@@ -664,6 +664,7 @@ int checkpoint_preview(struct copying *c, struct err *err)
 			continue;
 		part->next_offset = part_begin_offset(c, part, &at[i]);
 		part->is_positioned = true;
+		part->topic->had_offsets |= at[i].offset >= 0;
 		if (c->options.to_origin)
 			continue;
 		left_count =
@@ -686,6 +687,7 @@ static void part_position(struct copying *c, struct copy_part *part, const struc
 	history_set(c, part, resumes ? part->committed_last : (struct last_record){0});
 	tombstones_position(part, checkpoint_resumes_at(c, part, at));
 	part->is_positioned = true;
+	t->had_offsets |= at->offset >= 0;
 	reader_resume(&c->reader, part->span, offset, leader_epoch);
 	t->layout = (enum copy_layout)MAX((int)t->layout, layout);
 	part_move(c, part, offset, leader_epoch);

@@ -9,7 +9,6 @@
 /* The delay that options.rate makes up for: timers are coarser than the gaps between records. */
 #define RATE_BURST_NS 20000000
 #define NS_PER_MS 1000000
-#define ID_CHECK_BATCHES 32
 
 static struct relay_target copy_target_of(const struct copying *c, const struct copy_part *part,
 					  struct slice key)
@@ -57,7 +56,7 @@ static int copy_result(struct copying *c, const struct copy_part *part, const st
 	if (record.timestamp == NO_TIMESTAMP)
 		record.timestamp = clock_wall_ms();
 	targets_note_expiry(c, part->topic->target, record.timestamp);
-	id_check_record(c->options.id_check, view->topic, to.topic, &record);
+	ids_check_record(c, part->topic, to.topic, &record);
 	c->printed_count++;
 	rc = copying_begin(c, err);
 	return rc < 0 ? rc : copy_check_sent(c, part, relay_record(batch, &record, &to, err), err);
@@ -136,8 +135,8 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct b
 	if (count > 0 && to_origin) {
 		rc = origin_route(c, part, &replay, err);
 		if (rc == 0)
-			id_check_record(c->options.id_check, view.topic, replay.route->target->name,
-					results[0].record);
+			ids_check_record(c, part->topic, replay.route->target->name,
+					 results[0].record);
 	}
 	if (count > 0 && rc == 0)
 		rc = copy_await_rate(c);
@@ -218,21 +217,6 @@ static bool copy_takes_whole(const struct copying *c, const struct copy_part *pa
 		c->copied_count + c->taken_count + batch->record_count <= o->records_max);
 }
 
-/* Decompressing every batch would slow the copy down, so after a topic's first ID_CHECK_BATCHES,
- * only one in so many is checked. */
-static void copy_check_ids(struct copying *c, struct copy_topic *t, const struct batch *batch)
-{
-	const int64_t index = t->whole_batch_count++;
-	struct record_iter it;
-	struct record r;
-
-	if (index >= ID_CHECK_BATCHES && index % ID_CHECK_BATCHES != 0)
-		return;
-	if (relay_open(&c->relay, batch, &it, NULL) == 0)
-		while (relay_next(&it, &r, NULL) > 0)
-			id_check_record(c->options.id_check, t->name, t->target->name, &r);
-}
-
 static int copy_whole(struct copying *c, struct copy_part *part, const struct reading *b,
 		      struct err *err)
 {
@@ -247,8 +231,7 @@ static int copy_whole(struct copying *c, struct copy_part *part, const struct re
 		return rc;
 	targets_note_expiry(c, part->topic->target,
 			    has_first_timestamp ? batch->base_timestamp : batch->max_timestamp);
-	if (id_check_is_active(c->options.id_check))
-		copy_check_ids(c, part->topic, batch);
+	ids_check_batch(c, part->topic, batch);
 	rc = copying_begin(c, err);
 	if (rc == 0)
 		rc = copy_check_sent(c, part, relay_batch(&c->relay, batch, &to, err), err);

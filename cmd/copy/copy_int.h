@@ -12,6 +12,7 @@
  *	tombstones.c	tombstones that may have expired before they were copied
  *	outcome.c	topics that fail or stay incomplete while the others go on
  *	harms.c		counting the records that a successful copy loses or alters
+ *	ids.c		schema ids that the target's registry misreads
  *	origin.c	routing dead letters to the topics that their headers name
  *	originals.c	fetching the records that the dead letters of share groups refer to
  *	piping.c	passing records through a command */
@@ -173,10 +174,11 @@ struct copy_topic {
 	bool is_model;           /* this run has derived the configs of a shared target from it */
 	bool is_compared;        /* its configs with those of the target */
 	bool is_lineage_checked; /* see part_check_restored() */
+	bool had_offsets;        /* the group, when a partition was positioned */
 	bool is_unverified;      /* see history.c */
 	bool is_restart_noted, is_adoption_noted, is_gap_noted, is_growth_noted, is_seek_noted;
 	int64_t copied_count;
-	int64_t whole_batch_count; /* see copy_check_ids() */
+	int64_t whole_batch_count; /* see ids.c */
 	struct copy_route *routes;
 	struct tombstones tombstones;
 	const char *conflict; /* with the configs of its target, until it is reported; else NULL */
@@ -380,6 +382,14 @@ void checkpoint_finish(struct copying *c, enum commit_outcome outcome);
 /* emptied.c: `at` is the committed offset at which the partition resumes. */
 MUST_USE int emptied_check(struct copying *c, const struct copy_part *part,
 			   const struct position *at, struct err *err);
+
+/* ids.c */
+/* For what is written to the target. */
+void ids_check_record(const struct copying *c, const struct copy_topic *from, struct str to,
+		      const struct record *r);
+void ids_check_batch(struct copying *c, struct copy_topic *from, const struct batch *batch);
+/* After checkpoint_preview(): checks a sample of the source. 0 or E_INTERRUPTED. */
+MUST_USE int ids_preview(struct copying *c, struct err *err);
 
 /* harms.c */
 /* Whether an earlier run of this copy has written to the topic's target. */

@@ -656,6 +656,8 @@ static int session_preview(struct copying *c, struct err *err)
 		rc = checkpoint_preview(c, err);
 	if (rc == 0 && c->options.to_origin)
 		rc = session_preview_routes(c, err);
+	else if (rc == 0)
+		rc = ids_preview(c, err);
 	return rc < 0 ? rc : STEP_DONE;
 }
 

@@ -58,17 +58,6 @@ static enum key_partitioner harms_own_partitioner(const struct copying *c)
 	return c->options.partitioner;
 }
 
-static void harm_report_mixed(const struct copying *c, const struct copy_target *target,
-			      int64_t count)
-{
-	copying_warn(c,
-		     "%.*s may have a key in two partitions: changed keys were hashed, but %" PRId64
-		     " record%s with an unchanged key stayed where that hash would not put it; to "
-		     "hash as the source's producers do, use --partitioner %s",
-		     STR(target->name), count, count == 1 ? "" : "s",
-		     harms_partitioner(&target->harms.kept_keys, harms_own_partitioner(c)));
-}
-
 static void harm_report_split(const struct copying *c, const struct copy_target *target,
 			      int64_t count)
 {
@@ -147,7 +136,16 @@ static void harm_report(const struct copying *c, const struct copy_topic *t, enu
 			   STR(target->name), count, s,
 			   placement_infer(&target->harms.rehashed_keys, KEY_PARTITIONER_JAVA));
 		break;
-	case HARM_MIXED_PLACEMENT: harm_report_mixed(c, target, count); break;
+	case HARM_MIXED_PLACEMENT:
+		/* In this target, another partitioner would split the keys hashed so far. */
+		warn_first(c,
+			   "%.*s may have a key in two partitions: changed keys were hashed, but "
+			   "%" PRId64 " record%s with an unchanged key stayed where that hash "
+			   "would not put it; to hash as the source's producers do, copy into a "
+			   "new topic with --partitioner %s",
+			   STR(target->name), count, s,
+			   harms_partitioner(&target->harms.kept_keys, harms_own_partitioner(c)));
+		break;
 	case HARM_SPLIT_KEY: harm_report_split(c, target, count); break;
 	case HARM_COUNT: break;
 	}

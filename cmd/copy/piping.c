@@ -343,8 +343,8 @@ static int send_line(struct copying *c, struct copy_target *to, struct str line,
 	tombstones_see_output(&c->input, &record);
 	harms_add_output(c, to, SERDE_KEY, record.key);
 	harms_add_output(c, to, SERDE_VALUE, record.value);
-	id_check_record(c->options.id_check, c->dirty[0]->topic->name, to->name,
-			&(struct record){.key = record.key, .value = record.value});
+	ids_check_record(c, c->dirty[0]->topic, to->name,
+			 &(struct record){.key = record.key, .value = record.value});
 	targets_note_expiry(c, to, record.timestamp);
 	return producer_send_wait(c->producer,
 				  &(struct producer_record){

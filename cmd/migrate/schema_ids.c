@@ -24,7 +24,7 @@ static void schema_ids_note(void *run, const char *text)
 static void schema_ids_visit(void *check, struct str topic, int32_t partition UNUSED,
 			     const struct record *r)
 {
-	id_check_record(check, topic, topic, r);
+	id_check_defer(check, (struct id_route){.from = topic, .to = topic}, r);
 }
 
 int schema_ids_check(struct migrate *m, struct err *err)
@@ -59,6 +59,8 @@ int schema_ids_check(struct migrate *m, struct err *err)
 		}
 	}
 	rc = log_sample_read(&sample, err);
+	if (rc == 0)
+		id_check_flush(check);
 	free(sample.parts);
 	id_check_free(check);
 	return rc;

@@ -1,26 +1,47 @@
 #include "schema/id_check.h"
 
+#include "base/map.h"
 #include "base/mem.h"
 #include "schema/config.h"
 #include "schema/serde_int.h"
 #include "wire/batch.h"
 
-/* For keys and for values. Each id costs requests, and binary data may resemble any number. */
+/* For a topic's keys, and for its values. Each id costs requests, and binary data may resemble any
+ * number. */
 #define IDS_MAX 64
+#define FAILED_IDS_MAX 8
 /* An unreachable registry must not delay a job that does not need it for long. */
 #define DEFAULT_TIMEOUT_MS 3000
 
 struct id_set {
 	uint32_t ids[IDS_MAX]; /* of a GUID, its first bytes */
 	size_t count;
+	size_t failed_count; /* the source's registry has not decoded their records */
+};
+
+struct topic_ids {
+	struct map_node node;
+	struct id_set sets[2]; /* by enum serde_part */
+};
+
+/* A topic's first key or value with some id. */
+struct candidate {
+	struct id_route route;
+	enum serde_part part;
+	struct id_set *set;
+	struct record record; /* its bytes are in `pending_arena` */
 };
 
 struct id_check {
 	struct id_check_options options;
 	struct registry_args source_args, target_args;
 	struct serde *source, *target;
-	struct id_set seen[2]; /* by enum serde_part */
-	bool is_done;
+	struct arena arena;
+	struct map topics; /* struct topic_ids, by the source's name */
+	struct candidate *pending;
+	size_t pending_count, pending_cap;
+	struct arena pending_arena;
+	bool is_resumed_noted, is_done;
 };
 
 static void id_check_abandon(struct id_check *check, const struct err *why)
@@ -77,6 +98,9 @@ struct id_check *id_check_new(const struct id_check_options *options)
 		return NULL;
 	check = xcalloc(1, sizeof(*check));
 	check->options = *options;
+	arena_init(&check->arena);
+	arena_init(&check->pending_arena);
+	map_init(&check->topics);
 	check->source_args = reader_args(options->args);
 	check->target_args =
 		reader_args(&(struct registry_args){.timeout_ms = options->args->timeout_ms});
@@ -94,12 +118,29 @@ void id_check_free(struct id_check *check)
 		return;
 	serde_free(check->source);
 	serde_free(check->target);
+	map_fini(&check->topics);
+	arena_fini(&check->arena);
+	arena_fini(&check->pending_arena);
+	free(check->pending);
 	free(check);
 }
 
 bool id_check_is_active(const struct id_check *check)
 {
 	return check && !check->is_done;
+}
+
+static struct topic_ids *id_check_topic(struct id_check *check, struct str name)
+{
+	struct map_node *node = map_get(&check->topics, name.data, name.len);
+	struct topic_ids *topic;
+
+	if (node)
+		return CONTAINER_OF(node, struct topic_ids, node);
+	topic = arena_zalloc(&check->arena, sizeof(*topic));
+	map_put(&check->topics, &topic->node, arena_memdup(&check->arena, name.data, name.len),
+		name.len);
+	return topic;
 }
 
 /* False if the set has the id already, or is full. */
@@ -115,12 +156,13 @@ static bool id_set_add(struct id_set *set, uint32_t id)
 }
 
 /* About the schema that the source's part has decoded last. */
-static void id_check_warn(struct id_check *check, const struct part *p, struct str topic,
-			  const char *finding)
+static void id_check_report(struct id_check *check, const struct candidate *c, const char *finding)
 {
 	static const char *const formats[] = {[SCHEMA_AVRO] = "avro",
 					      [SCHEMA_JSON] = "json-schema",
 					      [SCHEMA_PROTOBUF] = "protobuf-json"};
+	const struct part *p = &check->source->parts[c->part];
+	const struct str topic = c->route.to;
 	char *text = xasprintf(
 		"the %ss of %.*s keep schema id %s, which %s in the target's registry; have their "
 		"consumers use the source's registry, or register the schema as %.*s-%s in the "
@@ -129,45 +171,93 @@ static void id_check_warn(struct id_check *check, const struct part *p, struct s
 		p->word, STR(topic), p->last_frame.name, finding, STR(topic), p->word, p->word,
 		formats[p->last_frame.schema->kind]);
 
-	check->options.warn(check->options.ctx, text);
+	if (c->route.is_resumed) {
+		check->options.note(check->options.ctx, text);
+		check->is_resumed_noted = true;
+	} else {
+		check->options.warn(check->options.ctx, text);
+		check->is_done = true;
+	}
 	free(text);
-	check->is_done = true;
 }
 
-static void id_check_part(struct id_check *check, enum serde_part part, struct str from,
-			  struct str to, const struct record *record)
+static void id_check_compare(struct id_check *check, const struct candidate *c)
 {
-	const struct part *p = &check->source->parts[part];
 	struct serde_text before, after;
 	struct err why = {0};
-	int rc = serde_decode(check->source, part, from, record, &before, &why);
+	int rc;
 
-	/* The record has no meaning to preserve. */
-	if (rc < 0 && !serde_is_outage(rc) && rc != E_INTERRUPTED)
+	if (c->set->failed_count == FAILED_IDS_MAX ||
+	    (c->route.is_resumed && check->is_resumed_noted))
 		return;
+	rc = serde_decode(check->source, c->part, c->route.from, &c->record, &before, &why);
+	/* The record has no meaning to preserve. */
+	if (rc < 0 && !serde_is_outage(rc) && rc != E_INTERRUPTED) {
+		c->set->failed_count++;
+		return;
+	}
 	if (rc == 0)
-		rc = serde_decode(check->target, part, to, record, &after, &why);
+		rc = serde_decode(check->target, c->part, c->route.to, &c->record, &after, &why);
 	if (rc == E_NOT_FOUND && check->options.expects_missing)
 		return;
 	if (serde_is_outage(rc) || rc == E_INTERRUPTED || rc == E_USAGE)
 		id_check_abandon(check, &why);
 	else if (rc == E_NOT_FOUND)
-		id_check_warn(check, p, to, "does not exist");
+		id_check_report(check, c, "does not exist");
 	else if (rc < 0 || !str_eq(before.text, after.text))
-		id_check_warn(check, p, to, "is another schema");
+		id_check_report(check, c, "is another schema");
 }
 
-void id_check_record(struct id_check *check, struct str from, struct str to,
-		     const struct record *record)
+static struct slice slice_in_arena(struct arena *arena, struct slice from)
+{
+	if (!from.data)
+		return SLICE_NULL;
+	return (struct slice){
+		.data = (const uint8_t *)arena_strndup(arena, (const char *)from.data, from.len),
+		.len = from.len};
+}
+
+static void id_check_keep(struct id_check *check, struct candidate c)
+{
+	struct arena *arena = &check->pending_arena;
+
+	c.record.key = slice_in_arena(arena, c.record.key);
+	c.record.value = c.part == SERDE_VALUE ? slice_in_arena(arena, c.record.value) : SLICE_NULL;
+	c.record.headers = arena_memdup(arena, c.record.headers, c.record.headers_len);
+	check->pending =
+		grow_array(check->pending, check->pending_count, &check->pending_cap, sizeof(c));
+	check->pending[check->pending_count++] = c;
+}
+
+void id_check_defer(struct id_check *check, struct id_route route, const struct record *record)
 {
 	for (enum serde_part part = SERDE_KEY; part <= SERDE_VALUE && id_check_is_active(check);
 	     part++) {
 		const struct slice bytes = part == SERDE_KEY ? record->key : record->value;
 		const struct slice header = part_header(&check->source->parts[part], record);
 		const struct slice frame = header.data ? header : bytes;
+		struct id_set *set;
 
-		if (bytes.data && schema_has_frame(frame) &&
-		    id_set_add(&check->seen[part], be32(frame.data + 1)))
-			id_check_part(check, part, from, to, record);
+		if (!bytes.data || !schema_has_frame(frame))
+			continue;
+		set = &id_check_topic(check, route.from)->sets[part];
+		if (id_set_add(set, be32(frame.data + 1)))
+			id_check_keep(check, (struct candidate){route, part, set, *record});
 	}
+}
+
+void id_check_flush(struct id_check *check)
+{
+	if (!check || check->pending_count == 0)
+		return;
+	for (size_t i = 0; i < check->pending_count && !check->is_done; i++)
+		id_check_compare(check, &check->pending[i]);
+	check->pending_count = 0;
+	arena_reset(&check->pending_arena);
+}
+
+void id_check_record(struct id_check *check, struct id_route route, const struct record *record)
+{
+	id_check_defer(check, route, record);
+	id_check_flush(check);
 }

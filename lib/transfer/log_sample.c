@@ -30,7 +30,8 @@ static void sample_add(struct peek *peek, const struct position *part, int64_t o
 }
 
 /* Fills in the targets of `peek`. */
-static int sample_plan(const struct log_sample *s, struct peek *peek, struct err *err)
+static int sample_plan(const struct log_sample *s, struct peek *peek, struct arena *arena,
+		       struct err *err)
 {
 	struct position *starts, *ends = s->parts;
 	size_t left_count = s->parts_max;
@@ -41,12 +42,12 @@ static int sample_plan(const struct log_sample *s, struct peek *peek, struct err
 				  err);
 	if (rc < 0)
 		return rc;
-	starts = arena_memdup(peek->arena, ends, s->part_count * sizeof(*ends));
+	starts = arena_memdup(arena, ends, s->part_count * sizeof(*ends));
 	rc = planner_list_offsets(s->client, OFFSET_END, false, true, ends, s->part_count, err);
 	if (rc < 0)
 		return rc;
 
-	peek->targets = arena_array(peek->arena, 2 * s->parts_max, sizeof(*peek->targets));
+	peek->targets = arena_array(arena, 2 * s->parts_max, sizeof(*peek->targets));
 	for (size_t i = 0; i < s->part_count && left_count > 0; i++) {
 		const int64_t start_offset = starts[i].offset, end_offset = ends[i].offset;
 		const int64_t tail_offset = MAX(start_offset, end_offset - s->record_count);
@@ -61,12 +62,21 @@ static int sample_plan(const struct log_sample *s, struct peek *peek, struct err
 	return 0;
 }
 
-int log_sample_read(const struct log_sample *sample, struct err *err)
+static void sample_visit(struct peek_target *t, const struct batch *b UNUSED,
+			 const struct record *r)
+{
+	const struct log_sample *sample = t->owner;
+
+	if (r)
+		sample->visit(sample->ctx, t->topic, t->partition, r);
+}
+
+int log_sample_read(struct log_sample *sample, struct err *err)
 {
 	struct arena arena;
 	struct err ignored = {0};
 	struct peek peek = {.client = sample->client,
-			    .arena = &arena,
+			    .visit = sample_visit,
 			    .fails_fast = true,
 			    .round_max = FETCH_ROUNDS_MAX};
 	int rc;
@@ -75,16 +85,12 @@ int log_sample_read(const struct log_sample *sample, struct err *err)
 		return 0;
 	arena_init(&arena);
 	denials_begin_probe();
-	rc = sample_plan(sample, &peek, &ignored);
+	rc = sample_plan(sample, &peek, &arena, &ignored);
+	for (size_t i = 0; i < peek.count; i++)
+		peek.targets[i].owner = sample;
 	if (rc == 0 && peek.count > 0)
 		rc = peek_run(&peek, &ignored);
 	denials_end_probe();
-	for (size_t i = 0; rc == 0 && i < peek.count; i++) {
-		const struct peek_target *t = &peek.targets[i];
-
-		for (const struct peek_record *r = t->records; r; r = r->next)
-			sample->visit(sample->ctx, t->topic, t->partition, &r->record);
-	}
 	arena_fini(&arena);
 	return rc == E_INTERRUPTED ? err_set(err, rc, "%s", err_text(rc)) : 0;
 }

@@ -15,12 +15,12 @@ struct log_sample {
 	/* Of the partitions with records, so many are read: those with the lowest indexes. */
 	size_t parts_max;
 	int64_t record_count; /* at each end of a partition */
-	/* Borrows the record, and may block. */
+	/* Borrows the record, and must not block: it runs in the client's loop. */
 	void (*visit)(void *ctx, struct str topic, int32_t partition, const struct record *r);
 	void *ctx;
 };
 
 /* Waits. 0 or E_INTERRUPTED. */
-MUST_USE int log_sample_read(const struct log_sample *sample, struct err *err);
+MUST_USE int log_sample_read(struct log_sample *sample, struct err *err);
 
 #endif

@@ -75,12 +75,16 @@ placed()
 	keyed "$T" 4 librdkafka
 	keyed "$T-java" 4 java
 	warns "$T-a may have a key in two partitions" a copy "$T" "$T-a" "$@"
-	err_has "use --partitioner librdkafka"
+	err_has "a new topic with --partitioner librdkafka"
+	keyed "$T" 4 librdkafka
+	run -0 a copy "$T" "$T-a" "$@"
+	out_has "a new topic with --partitioner librdkafka"
+	[[ $output != *warning* ]]
 	is_silent a copy "$T" "$T-b" "$@" --partitioner librdkafka
 	[ -z "$(placed "$T-b" | cut -d ' ' -f 1 | uniq -d)" ]
 	is_silent a copy "$T-java" "$T-c" "$@"
 	warns "$T-d may have" a copy "$T-java" "$T-d" "$@" --partitioner sarama
-	[[ $stderr == *"use --partitioner java" ]]
+	[[ $stderr == *"with --partitioner java" ]]
 }
 
 @test "copy --json --pipe: a first run warns of keys that the target has elsewhere" {

@@ -21,7 +21,18 @@ registries()
 		"$KAVKA_BIN" profile add "${side%=*}" -b "${side#*=}" "schema.registry.url=$url"
 	done
 	create a "$T"
-	on prod producer "$T" --value-format avro --value-schema "$ORDER" <<<'{"cents":450}'
+	order "$T"
+}
+
+order() { on prod producer "$1" --value-format avro --value-schema "$ORDER" <<<'{"cents":450}'; }
+
+peak_kilobytes()
+{
+	ASAN_OPTIONS=${ASAN_OPTIONS:-}:quarantine_size_mb=0 python3 - "$@" <<-'END'
+		import resource, subprocess, sys
+		subprocess.check_call(sys.argv[1:], stdout=sys.stderr)
+		print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)
+	END
 }
 
 on() { timeout 120 "$KAVKA_BIN" "${@:2}" --profile "$1"; }
@@ -37,6 +48,9 @@ register() { on test registry register "$1" <(echo "$2"); }
 
 	registries
 	register people-value "$PERSON"
+	warns "the values of $T-whole $text" copy whole --dry-run
+	is_silent copy whole --dry-run --until 3
+	is_silent copy whole --dry-run --value-format auto --pipe cat
 	warns "the values of $T-whole $text" copy whole
 	is_silent copy whole
 	warns "the values of $T-single $text" copy single --rate 1000
@@ -47,6 +61,61 @@ register() { on test registry register "$1" <(echo "$2"); }
 	warns "the values of $T $text" migrate "$T" --dry-run
 	warns "the values of $T $text" migrate "$T"
 	warns "the values of $T $text" migrate "$T" --verify
+}
+
+@test "copy: a resumed topic gets a note, which hides no warning about a new topic" {
+	registries
+	set -- on prod copy "$T(-new)?" %t --to-profile test
+	warns "the values of $T keep" "$@"
+	order "$T"
+	is_silent "$@" --dry-run
+	create a "$T-new"
+	order "$T-new"
+	run -0 "$@"
+	out_has "warning: the values of $T-new keep"
+	order "$T"
+	run -0 "$@"
+	out_has "the values of $T keep"
+	[[ $output != *warning* ]]
+}
+
+@test "copy --to-origin: only the first run warns of a schema id" {
+	registries
+	create b "$T-fallback"
+	warns "the values of $T-fallback keep" copy fallback --to-origin
+	order "$T"
+	is_silent copy fallback --to-origin
+}
+
+@test "copy and migrate: the false ids of some topics hide no id of another" {
+	local i
+
+	registries
+	for i in 0 1 2 3; do
+		a topics create "$T-$i" -p 1 --wait
+		seq $((i * 20 + 1)) $((i * 20 + 20)) | xargs printf '00%08xffffff\n' |
+			a producer "$T-$i" --value-format hex
+	done
+	create a "$T-real"
+	order "$T-real"
+	warns "the values of $T-real keep" migrate "$T-.*" --dry-run
+	warns "the values of $T-real keep" on prod copy "$T-.*" %t --to-profile test
+}
+
+@test "migrate: a sample of large records is not held in memory" {
+	local before after i
+
+	registries
+	a topics create "$T-large" -p 10 --wait
+	set -- "$KAVKA_BIN" migrate --profile prod --to test --dry-run --topic
+	for i in {0..9}; do
+		printf '\0\0\0\0\1%500000d\n' {1..20} |
+			a producer "$T-large" --partition "$i" --compression-codec zstd
+	done
+	before=$(peak_kilobytes "$@" "$T")
+	after=$(peak_kilobytes "$@" "$T-large")
+	echo "$before kB, then $after kB with a sample of 100 MB"
+	((after - before < 50000))
 }
 
 @test "copy: the remedy of that warning works for each type of schema" {
