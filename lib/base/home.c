@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/os/file.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -31,25 +32,61 @@ static void home_inherit_owner(int fd, int parent_fd)
 		(void)!fchown(fd, parent.st_uid, parent.st_gid);
 }
 
-static int home_make_dir(const char *path, mode_t mode)
+/* Gives the arguments of an *at() call for `path`: its parent and its last component, or AT_FDCWD
+ * and the whole path if the parent cannot be read. */
+static int home_open_parent(const char *path, const char **name)
 {
-	if (mkdir(path, mode) < 0)
-		return errno == EEXIST ? 0 : -errno;
+	const char *slash = strrchr(path, '/');
+	char *copy = xstrdup(path);
+	int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-	int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	free(copy);
+	*name = fd >= 0 && slash ? slash + 1 : path;
+	return fd >= 0 ? fd : AT_FDCWD;
+}
+
+/* The parent's owner may have renamed one of root's directories to `name` since its creation. An
+ * empty one is safe to give away: that user could as well remove and recreate it. */
+static void home_inherit_if_empty(int parent_fd, const char *name)
+{
+	int fd = openat(parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
 	if (fd < 0)
-		return -errno;
+		return;
 
-	int parent_fd = openat(fd, "..", O_RDONLY | O_CLOEXEC);
+	DIR *dir = fdopendir(fd);
+	const struct dirent *entry;
+
+	if (!dir) {
+		close(fd);
+		return;
+	}
+	do {
+		errno = 0;
+		entry = readdir(dir);
+	} while (entry && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0));
+	if (!entry && errno == 0)
+		home_inherit_owner(fd, parent_fd);
+	closedir(dir);
+}
+
+static int home_make_dir(const char *path, mode_t mode)
+{
+	if (access(path, F_OK) == 0)
+		return 0;
+
+	const char *name;
+	int parent_fd = home_open_parent(path, &name);
+	int rc = mkdirat(parent_fd, name, mode) < 0 ? -errno : 0;
 
 	if (parent_fd >= 0) {
-		home_inherit_owner(fd, parent_fd);
-		(void)os_file_sync(parent_fd);
+		if (rc == 0) {
+			home_inherit_if_empty(parent_fd, name);
+			(void)os_file_sync(parent_fd);
+		}
 		close(parent_fd);
 	}
-	close(fd);
-	return 0;
+	return rc == -EEXIST ? 0 : rc;
 }
 
 int home_make_parents(const char *path, mode_t mode, struct err *err)
@@ -57,7 +94,9 @@ int home_make_parents(const char *path, mode_t mode, struct err *err)
 	char *dir = xstrdup(path);
 	int rc = 0;
 
-	for (char *slash = strchr(dir + 1, '/'); slash && rc == 0; slash = strchr(slash + 1, '/')) {
+	for (char *slash = strchr(dir, '/'); slash && rc == 0; slash = strchr(slash + 1, '/')) {
+		if (slash == dir)
+			continue;
 		*slash = '\0';
 		rc = home_make_dir(dir, mode);
 		if (rc < 0)
@@ -70,22 +109,16 @@ int home_make_parents(const char *path, mode_t mode, struct err *err)
 
 int home_create(const char *path)
 {
-	const char *slash = strrchr(path, '/');
-	char *copy = xstrdup(path);
-	int parent_fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int rc = parent_fd < 0 ? -errno : 0;
-
-	free(copy);
-	if (parent_fd < 0)
-		return rc;
-
-	int fd = openat(parent_fd, slash ? slash + 1 : path,
-			O_WRONLY | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	const char *name;
+	int parent_fd = home_open_parent(path, &name);
+	int fd = openat(parent_fd, name, O_WRONLY | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
 	if (fd < 0)
 		fd = -errno;
-	else
-		home_inherit_owner(fd, parent_fd);
-	close(parent_fd);
+	if (parent_fd >= 0) {
+		if (fd >= 0)
+			home_inherit_owner(fd, parent_fd);
+		close(parent_fd);
+	}
 	return fd;
 }

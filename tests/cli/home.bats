@@ -80,3 +80,24 @@ root_owns()
 	kavka lab up 1 --port 0 --config kavka.shards=1
 	root_owns home/.local/state/kavka/labs/lab
 }
+
+@test "home: root is not told to source a file that the user can replace" {
+	kavka topics create "$T-$(printf %0200d 0)"{10..30} -p 1 --wait -b "$BROKER"
+	for hours in 2 3; do
+		run -0 script -qec "'$KAVKA_BIN' configs set '$T.*' segment.ms=${hours}h -b $BROKER" \
+			/dev/null </dev/null
+		out_has "Undo: kavka configs alter "
+		chown -R 0 home/.local
+	done
+}
+
+@test "home: directories need not be readable" {
+	limited=(setpriv --bounding-set '-dac_override,-dac_read_search')
+	"${limited[@]}" true || skip "cannot drop capabilities"
+	install -d -m 300 blind blind/kavka
+	run ! "${limited[@]}" ls blind
+	for dir in blind blind//new; do
+		XDG_CONFIG_HOME=$PWD/$dir "${limited[@]}" "$KAVKA_BIN" profile add first -b "$BROKER"
+		[ -s $dir/kavka/config ]
+	done
+}

@@ -141,7 +141,21 @@ void undo_cannot_restore(struct undo *u, const char *what)
 		text_list_add(&u->losses, "%s", what);
 }
 
-/* Prints a line that reads the commands from a file. False if they cannot be saved. */
+/* Whether root would source a file that another user can replace, as its owner or the home's. */
+static bool undo_script_is_unsafe(const char *path)
+{
+	const char *home = getenv("HOME");
+	struct stat st;
+
+	if (geteuid() != 0)
+		return false;
+	if (lstat(path, &st) < 0 || st.st_uid != 0)
+		return true;
+	return home && strncmp(path, home, strlen(home)) == 0 && stat(home, &st) == 0 &&
+	       st.st_uid != 0;
+}
+
+/* Prints a line that reads the commands from a file. False if they cannot be saved safely. */
 static bool undo_print_script(const struct undo *u)
 {
 	/* A failure is no loss, so it goes into a list of its own. */
@@ -154,7 +168,7 @@ static bool undo_print_script(const struct undo *u)
 	const char *path = undo_save(&scratch, "the commands", "sh", &script);
 
 	out_fini(&script);
-	if (!path)
+	if (!path || undo_script_is_unsafe(path))
 		return false;
 	out_init(&word, SIZE_MAX / 2);
 	escape_shell(&word, str_of(path));
