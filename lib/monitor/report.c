@@ -25,19 +25,13 @@ static void text_table(struct top_model *m, enum top_scope scope, struct str of,
 	rows_init(&rows);
 	rows_list(&rows, m, scope, of, "", true);
 	for (unsigned i = 0; i < table->column_count; i++) {
-		enum cell_kind kind = table->columns[i].kind;
+		const struct top_column *c = &table->columns[i];
 
-		if (kind != CELL_BAR && kind != CELL_SPARK && kind != CELL_TIERED)
-			columns[count++] = i;
-	}
-	/* Last, so that a tiered topic moves no other column. */
-	for (unsigned i = 0; i < table->column_count; i++)
-		if (table->columns[i].kind == CELL_TIERED && rows_have_column(&rows, i))
-			columns[count++] = i;
-	for (unsigned i = 0; i < count; i++) {
-		const struct top_column *c = &table->columns[columns[i]];
-
-		titles[i] = cell_is_right(c->kind) ? arena_printf(a, ">%s", c->title) : c->title;
+		if (c->kind == CELL_BAR || c->kind == CELL_SPARK || !rows_have_column(&rows, i))
+			continue;
+		titles[count] =
+			cell_is_right(c->kind) ? arena_printf(a, ">%s", c->title) : c->title;
+		columns[count++] = i;
 	}
 	rows_sort(&rows, table->sort_column, false);
 	grid_init(&grid, a, titles, count);

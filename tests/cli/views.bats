@@ -118,11 +118,11 @@ shows()
 		"topic $T max.message.bytes 1048588 DEFAULT ~1.0 MiB"
 }
 
-@test "configs describe: a broker's long names and values stay whole, and do not widen other rows" {
+@test "configs describe: a broker's long names and values stay whole, in aligned columns" {
 	at_terminal configs describe --broker 1 --all
 	shows "broker 1 transaction.remove.expired.transaction.cleanup.interval.ms 3600000 DEFAULT 1h"
 	out_has org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder
-	[ "$(grep -F " log.retention.bytes " screen | wc -L)" -le 80 ]
+	[ "$(awk '/ [0-9]+ +DEFAULT / { print index($0, " DEFAULT ") }' screen | sort -u | wc -l)" = 1 ]
 }
 
 @test "a narrow terminal gets the same columns, rows and names as a wide one" {

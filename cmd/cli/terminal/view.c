@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define LABEL_WIDTH 12
-#define NARROWED_WIDTH_MIN ((size_t)12)
+#define TRUNCATED_WIDTH_MIN ((size_t)12)
 
 bool view_is_shown(const struct run *run, const struct output_args *args)
 {
@@ -107,7 +107,7 @@ void view_truncate(struct grid *g, const char *title)
 	size_t width = view_column_width(g, column);
 
 	width -= MIN(width, view_excess_width(g));
-	width = MAX(width, NARROWED_WIDTH_MIN);
+	width = MAX(width, TRUNCATED_WIDTH_MIN);
 	for (size_t row = 0; row < g->row_count; row++) {
 		const char **cell = view_cell(g, row, column);
 
@@ -116,25 +116,10 @@ void view_truncate(struct grid *g, const char *title)
 	}
 }
 
-/* A cell that overflows its column pushes the next one to the right. */
-static void view_print_row(const char *const *cells, const size_t *widths, unsigned count)
-{
-	size_t pos = 0, column_pos = 0;
-
-	for (unsigned i = 0; i < count; i++) {
-		size_t start = i == 0 ? 0 : MAX(pos + 2, column_pos);
-
-		print_text("%*s%s", (int)(start - pos), "", cells[i]);
-		pos = start + text_width(str_of(cells[i]));
-		column_pos += widths[i] + 2;
-	}
-}
-
 void view_print_configs(struct grid *g)
 {
 	unsigned name = view_column(g, "CONFIG"), value = view_column(g, "VALUE");
 	const char **units = arena_array(g->arena, g->row_count + 1, sizeof(*units));
-	size_t widths[GRID_COLUMNS_MAX] = {0};
 
 	for (size_t row = 0; row < g->row_count; row++) {
 		const char **cells = view_cell(g, row, 0);
@@ -145,26 +130,7 @@ void view_print_configs(struct grid *g)
 			cells[value] = "-";
 	}
 	view_add_column(g, "READABLE", units);
-
-	/* A few long names and values would otherwise make the terminal wrap every row. */
-	size_t excess = view_excess_width(g);
-
-	for (unsigned i = g->column_count; i-- > 0;) {
-		widths[i] = view_column_width(g, i);
-		if ((i == name || i == value) && widths[i] > NARROWED_WIDTH_MIN) {
-			size_t saved = MIN(widths[i] - NARROWED_WIDTH_MIN, excess);
-
-			widths[i] -= saved;
-			excess -= saved;
-		}
-	}
-	print_text("%s", tone_on(TONE_BOLD));
-	view_print_row(g->titles, widths, g->column_count);
-	print_text("%s\n", tone_off());
-	for (size_t row = 0; row < g->row_count; row++) {
-		view_print_row(view_cell(g, row, 0), widths, g->column_count);
-		print_byte('\n');
-	}
+	grid_print(g);
 }
 
 /* ---- Summaries ------------------------------------------------------------------------------- */
