@@ -8,29 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* In the order in which Apache's tool names them. */
-static const struct entity_type entity_types[] = {
-	{"topics", CONFIG_RESOURCE_TOPIC, CONFIG_SOURCE_TOPIC, NULL, NULL, false},
-	{"clients", 0, 0, "client-id", "client-id", true},
-	{"users", 0, 0, "user", "user-principal", true},
-	{"brokers", CONFIG_RESOURCE_BROKER, CONFIG_SOURCE_DYNAMIC_BROKER, NULL, NULL, true},
-	{"ips", 0, 0, "ip", "ip", true},
-	{"client-metrics", CONFIG_RESOURCE_CLIENT_METRICS, CONFIG_SOURCE_CLIENT_METRICS, NULL, NULL,
-	 false},
-	{"groups", CONFIG_RESOURCE_GROUP, CONFIG_SOURCE_GROUP, NULL, NULL, false},
-	{"broker-loggers", CONFIG_RESOURCE_BROKER_LOGGER, CONFIG_SOURCE_DYNAMIC_BROKER_LOGGER, NULL,
-	 NULL, false},
-};
-
-const struct entity_type *entity_type_find(const char *plural)
-{
-	for (unsigned i = 0; i < ARRAY_LEN(entity_types); i++) {
-		if (strcmp(entity_types[i].plural, plural) == 0)
-			return &entity_types[i];
-	}
-	return NULL;
-}
-
 bool entities_have_type(const struct entities *e, const char *plural)
 {
 	for (unsigned i = 0; i < e->type_count; i++) {
@@ -79,7 +56,7 @@ static int entity_add_type(struct entities *e, const char *plural, struct err *e
 
 	if (!type) {
 		out_init(&names, ERR_TEXT_MAX / 2);
-		for (unsigned i = 0; i < ARRAY_LEN(entity_types); i++)
+		for (unsigned i = 0; i < ENTITY_TYPE_COUNT; i++)
 			out_printf(&names, "%s%s", i ? ", " : "", entity_types[i].plural);
 		err_set(err, E_INVALID,
 			"Invalid entity type %s, the entity type must be one of %.*s with a "

@@ -46,8 +46,6 @@ struct configs {
 /* Reads and checks which entities are meant. 0 or E_INVALID in Apache's words. */
 MUST_USE int entities_read(const struct run *run, const struct configs_args *args,
 			   struct entities *out, struct err *err);
-/* By its plural; NULL: there is none. */
-const struct entity_type *entity_type_find(const char *plural);
 bool entities_have_type(const struct entities *e, const char *plural);
 /* Is there a name of that kind: an entity's own, or the default one? */
 bool entities_have_name(const struct entities *e);

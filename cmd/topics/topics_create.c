@@ -484,9 +484,7 @@ static void alter_configs_done(void *ctx, struct str name, const struct err *fai
 
 int topics_alter_configs(struct topics *t, struct err *err)
 {
-	const struct entity_type type = {"topics", CONFIG_RESOURCE_TOPIC,
-					 .source = CONFIG_SOURCE_TOPIC};
-	const struct entities entities = {.types = {&type}, .type_count = 1};
+	const struct entities entities = {.types = {entity_type_find("topics")}, .type_count = 1};
 	struct config_alter alter = {t->run, t->client, t->arena, &t->args->cluster, &entities,
 				     .is_dry_run = t->args->dry_run, .to_controller = true,
 				     .done = alter_configs_done, .ctx = t};

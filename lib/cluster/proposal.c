@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define NO_SPARE_TEXT "with no replica to spare, acks=all will fail while any is down"
+
 static const char *const risk_texts[RISK_COUNT] = {
 	[RISK_QUORUM] = "the quorum would stop, since its majority would need missing voters",
 	[RISK_UNCLEAN] = "an out-of-sync leader may lose committed records",
@@ -24,10 +26,12 @@ static const char *const risk_texts[RISK_COUNT] = {
 	[RISK_UNREGISTERED] = "partitions would keep a replica on an unregistered broker",
 	[RISK_BELOW_MIN_ISR] =
 		"acks=all would need every replica, and older brokers would refuse it",
-	[RISK_NO_SPARE] = "with no replica to spare, acks=all will fail while any is down",
+	[RISK_NO_SPARE] = NO_SPARE_TEXT,
 	[RISK_RACK] = "partitions would span fewer racks",
 	[RISK_KEYS] = "keys would change partition, which breaks their order",
 	[RISK_UNCHECKED] = "the check for risks is incomplete",
+	[RISK_NEW_BELOW_MIN_ISR] = "acks=all needs every replica, and older brokers refuse it",
+	[RISK_NEW_NO_SPARE] = NO_SPARE_TEXT,
 	[RISK_ACL_NAME] = "an ACL takes a name literally, not as a pattern or a list",
 	[RISK_ACL_PRINCIPAL] = "an ACL would match no user",
 	[RISK_ACL_HOST] = "an ACL would match no client address",
@@ -65,6 +69,8 @@ const char *risks_text(const struct risks *risks, enum risk risk, struct arena *
 
 	const char *cases = tally_text(&risks->of[risk], arena), *remedy = risk_remedies[risk];
 
+	if (risk == RISK_NEW_BELOW_MIN_ISR)
+		return arena_printf(arena, "%s: %s", cases, risk_texts[risk]);
 	if (remedy)
 		return arena_printf(arena, "%s: %s; %s", risk_texts[risk], cases, remedy);
 	return arena_printf(arena, "%s: %s", risk_texts[risk], cases);
@@ -72,8 +78,6 @@ const char *risks_text(const struct risks *risks, enum risk risk, struct arena *
 
 bool risks_is_harm(const struct risks *risks, enum risk risk)
 {
-	if (risks->is_of_new_topics[risk])
-		return false;
 	/* A missing permission would otherwise cause a question at every change. */
 	return risk < RISK_UNCHECKED || (risk == RISK_UNCHECKED && risks->has_outage);
 }
@@ -287,20 +291,19 @@ static void compare_policy(struct comparison *c, const struct cluster_topic *bef
 		tally_add(&c->risks->of[RISK_EXPIRY], c->arena, "%.*s", STR(after->name));
 }
 
-/* Returns the risk that it has added, or RISK_COUNT. */
-static enum risk judge_spare_replicas(struct str topic, int32_t factor, int64_t min_isr,
-				      struct arena *arena, struct risks *out)
+static void judge_spare_replicas(struct str topic, bool is_new, int32_t factor, int64_t min_isr,
+				 struct arena *arena, struct risks *out)
 {
-	if (factor < min_isr) {
-		tally_add(&out->of[RISK_BELOW_MIN_ISR], arena,
-			  "then %.*s has %d replica%s, but min.insync.replicas is %" PRId64,
-			  STR(topic), factor, factor == 1 ? "" : "s", min_isr);
-		return RISK_BELOW_MIN_ISR;
-	}
-	if (factor > min_isr || factor == 1)
-		return RISK_COUNT;
-	tally_add(&out->of[RISK_NO_SPARE], arena, "%.*s", STR(topic));
-	return RISK_NO_SPARE;
+	struct tally *below = &out->of[is_new ? RISK_NEW_BELOW_MIN_ISR : RISK_BELOW_MIN_ISR];
+	struct tally *no_spare = &out->of[is_new ? RISK_NEW_NO_SPARE : RISK_NO_SPARE];
+
+	if (factor < min_isr)
+		tally_add(below, arena,
+			  "%s%.*s has %d replica%s, but min.insync.replicas is %" PRId64,
+			  is_new ? "" : "then ", STR(topic), factor, factor == 1 ? "" : "s",
+			  min_isr);
+	else if (factor == min_isr && factor > 1)
+		tally_add(no_spare, arena, "%.*s", STR(topic));
 }
 
 void proposal_judge_new_topic(const struct proposed *change, struct arena *arena, struct risks *out)
@@ -313,12 +316,7 @@ void proposal_judge_new_topic(const struct proposed *change, struct arena *arena
 	/* With such defaults, every creation would warn. */
 	if (change->is_inherited && min_isr == change->number)
 		return;
-
-	enum risk risk =
-		judge_spare_replicas(change->topic, (int32_t)change->number, min_isr, arena, out);
-
-	if (risk != RISK_COUNT && out->of[risk].count == 1)
-		out->is_of_new_topics[risk] = true;
+	judge_spare_replicas(change->topic, true, (int32_t)change->number, min_isr, arena, out);
 }
 
 static void compare_topic(struct comparison *c, const struct cluster_topic *before,
@@ -340,7 +338,7 @@ static void compare_topic(struct comparison *c, const struct cluster_topic *befo
 		if (new.count - min_isr < old.count - was->min_isr)
 			factor = MIN(factor, new.count);
 	}
-	judge_spare_replicas(after->name, factor, min_isr, c->arena, c->risks);
+	judge_spare_replicas(after->name, false, factor, min_isr, c->arena, c->risks);
 }
 
 /* Replicas that leave a broker are not subtracted: they may be the last to move. */

@@ -78,6 +78,9 @@ enum risk {
 	RISK_RACK,
 	RISK_KEYS,
 	RISK_UNCHECKED, /* a fact that the check needs is missing */
+	/* Of new topics, so nothing that works now is harmed. */
+	RISK_NEW_BELOW_MIN_ISR,
+	RISK_NEW_NO_SPARE,
 	/* The change does no harm, but has no effect either. */
 	RISK_ACL_NAME,
 	RISK_ACL_PRINCIPAL,
@@ -91,9 +94,7 @@ enum risk {
 
 struct risks {
 	struct tally of[RISK_COUNT];
-	bool is_of_new_topics[RISK_COUNT]; /* only, so nothing that works now is harmed */
-	bool keeps_retention; /* no topic gets a lower effective limit, or becomes compacted */
-	bool has_outage;      /* RISK_UNCHECKED has a cause other than a refusal */
+	bool has_outage; /* RISK_UNCHECKED has a cause other than a refusal */
 };
 
 /* Ignores a config that cannot cause a risk. */
@@ -114,11 +115,9 @@ void proposal_find_losses(struct losses *l, struct client *c, struct call *const
 /* Whether this value of a config can make brokers delete records sooner, if its current value is
  * unknown. A null `value` removes the override. */
 bool proposal_config_may_delete(struct str name, struct str value);
+/* The same for a change of the effective value. NULL is an unknown one, and assumed the worst. */
+bool proposal_config_deletes(struct str name, const char *before, const char *after);
 
-/* Whether a config of a checked proposal makes brokers delete records sooner. The effective values
- * are NULL if they are unknown. */
-bool risks_config_deletes(const struct risks *risks, struct str name, const char *before,
-			  const char *after);
 /* Whether the risk is a reason to ask before the change. */
 bool risks_is_harm(const struct risks *risks, enum risk risk);
 /* "partitions would span fewer racks: orders-0, orders-1"; NULL if there is no such risk. */

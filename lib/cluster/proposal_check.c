@@ -253,16 +253,7 @@ static int check_topics(const struct proposal *p, struct client *client, struct 
 	c.after = proposal_compare(p, &c.before, out);
 	if (rc == 0 && (needs & STATE_OFFSETS) && !c.before.has_outage)
 		rc = check_unread(&c, &out->of[RISK_UNREAD], err);
-	if (rc == 0)
-		rc = check_completeness(&c, !names, err);
-
-	bool has_all_topics = names ? (size_t)c.before.topic_count == name_count
-				    : out->of[RISK_UNCHECKED].count == 0;
-
-	out->keeps_retention = rc == 0 && has_all_topics;
-	for (int32_t i = 0; i < c.before.topic_count; i++)
-		out->keeps_retention &= retention_is_kept(&c.before.topics[i], &c.after.topics[i]);
-	return rc;
+	return rc < 0 ? rc : check_completeness(&c, !names, err);
 }
 
 /* The remaining voters must commit the removal, and everything after it (KIP-853). */

@@ -20,17 +20,16 @@ static const struct retention_key {
 	const char *name;
 	enum config_resource type;
 	enum retention_kind kind;
-	bool is_in_state; /* retention_is_kept() covers it */
 } retention_keys[] = {
-	{"retention.ms", CONFIG_RESOURCE_TOPIC, RETENTION_LIMIT, true},
-	{"retention.bytes", CONFIG_RESOURCE_TOPIC, RETENTION_LIMIT, true},
-	{"delete.retention.ms", CONFIG_RESOURCE_TOPIC, RETENTION_LIMIT, false},
-	{"cleanup.policy", CONFIG_RESOURCE_TOPIC, RETENTION_POLICY, true},
-	{"remote.log.delete.on.disable", CONFIG_RESOURCE_TOPIC, RETENTION_SWITCH, false},
-	{"log.retention.ms", CONFIG_RESOURCE_BROKER, RETENTION_LIMIT, true},
-	{"log.retention.bytes", CONFIG_RESOURCE_BROKER, RETENTION_LIMIT, true},
-	{"log.cleaner.delete.retention.ms", CONFIG_RESOURCE_BROKER, RETENTION_LIMIT, false},
-	{"log.cleanup.policy", CONFIG_RESOURCE_BROKER, RETENTION_POLICY, true},
+	{"retention.ms", CONFIG_RESOURCE_TOPIC, RETENTION_LIMIT},
+	{"retention.bytes", CONFIG_RESOURCE_TOPIC, RETENTION_LIMIT},
+	{"delete.retention.ms", CONFIG_RESOURCE_TOPIC, RETENTION_LIMIT},
+	{"cleanup.policy", CONFIG_RESOURCE_TOPIC, RETENTION_POLICY},
+	{"remote.log.delete.on.disable", CONFIG_RESOURCE_TOPIC, RETENTION_SWITCH},
+	{"log.retention.ms", CONFIG_RESOURCE_BROKER, RETENTION_LIMIT},
+	{"log.retention.bytes", CONFIG_RESOURCE_BROKER, RETENTION_LIMIT},
+	{"log.cleaner.delete.retention.ms", CONFIG_RESOURCE_BROKER, RETENTION_LIMIT},
+	{"log.cleanup.policy", CONFIG_RESOURCE_BROKER, RETENTION_POLICY},
 };
 
 /* ---- Retention ------------------------------------------------------------------------------- */
@@ -69,35 +68,18 @@ static bool retention_shrinks(enum retention_kind kind, const char *before, cons
 	return strcasecmp(after, "true") == 0 && !(before && strcasecmp(before, "true") == 0);
 }
 
-bool retention_is_kept(const struct cluster_topic *before, const struct cluster_topic *after)
+bool proposal_config_deletes(struct str name, const char *before, const char *after)
 {
-	static const enum topic_key limits[] = {TOPIC_RETENTION_MS, TOPIC_RETENTION_BYTES};
-	const char *old = before->configs[TOPIC_CLEANUP_POLICY].value;
-	const char *new = after->configs[TOPIC_CLEANUP_POLICY].value;
-
-	for (size_t i = 0; i < ARRAY_LEN(limits); i++)
-		if (!after->configs[limits[i]].value ||
-		    retention_limit(after, limits[i]) < retention_limit(before, limits[i]))
-			return false;
-	return new && !retention_adds_policy("compact", old, new);
-}
-
-bool risks_config_deletes(const struct risks *risks, struct str name, const char *before,
-			  const char *after)
-{
-	for (size_t i = 0; i < ARRAY_LEN(retention_keys); i++) {
-		const struct retention_key *key = &retention_keys[i];
-
-		if (str_is(name, key->name) && !(key->is_in_state && risks->keeps_retention))
-			return retention_shrinks(key->kind, before, after);
-	}
+	for (size_t i = 0; i < ARRAY_LEN(retention_keys); i++)
+		if (str_is(name, retention_keys[i].name))
+			return retention_shrinks(retention_keys[i].kind, before, after);
 	return false;
 }
 
 bool proposal_config_may_delete(struct str name, struct str value)
 {
 	char *after = str_is_null(value) ? NULL : xstrndup(value.data, value.len);
-	bool may_delete = risks_config_deletes(&(struct risks){0}, name, NULL, after);
+	bool may_delete = proposal_config_deletes(name, NULL, after);
 
 	free(after);
 	return may_delete;

@@ -14,13 +14,10 @@
 #define PROPOSAL_TIMEOUT_MS 5000
 
 /* proposal.c */
-/* Call it after proposal_compare(). */
 void proposal_judge_new_topic(const struct proposed *change, struct arena *arena,
 			      struct risks *out);
 
 /* proposal_configs.c */
-/* Whether the topic is known to keep its records at least as long as before. */
-bool retention_is_kept(const struct cluster_topic *before, const struct cluster_topic *after);
 /* INT64_MAX if the topic is not known to have that limit. */
 int64_t retention_limit(const struct cluster_topic *t, enum topic_key key);
 /* Whether a cleanup.policy gains `policy`. `before` is NULL if it is unknown. */

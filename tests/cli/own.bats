@@ -106,7 +106,7 @@ asks()
 	err_has "unknown topic config 'log.retention.hours'; did you mean retention.ms?"
 	run -0 --separate-stderr "$KAVKA_BIN" topics -b "$BROKER" create "$T" --config retention.ms=7d \
 		--config segment.bytes=10MB --config min.insync.replicas=2
-	err_has "$T has 1 replica, but min.insync.replicas is 2"
+	err_has "warning: $T has 1 replica, but min.insync.replicas is 2: acks=all needs every replica"
 	"$KAVKA_BIN" configs -b "$BROKER" alter "$T" --add-config delete.retention.ms=90s
 	run --separate-stderr "$KAVKA_BIN" configs -b "$BROKER" alter "$T" --add-config min.insync.replicas=3
 	expect 0

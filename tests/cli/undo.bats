@@ -220,7 +220,7 @@ cleanup.policy   compact,delete  delete"
 	entity=("$T.*")
 	reverts configs configs set "$T.*" retention.ms=1d cleanup.policy=delete
 	out_has "Cannot restore: records that the new configs delete."
-	squeezed "^cleanup.policy compact,delete delete $T-b"
+	squeezed "^$T-b cleanup.policy compact,delete delete"
 	reverts configs configs set "$T" retention.ms=700d
 	[[ "$output" != *Cannot* ]]
 	typed configs unset "$T" retention.ms
@@ -263,6 +263,11 @@ cleanup.policy   compact,delete  delete"
 	squeezed "segment.ms unknown 7200000"
 	out_has "Cannot restore: the old segment.ms, which could not be read."
 	[ -z "$line" ]
+	typed configs set "$T" retention.ms=30d
+	out_has "records that the new configs may delete."
+	typed configs set --broker-defaults log.retention.ms=30d
+	[[ "$output" != *Cannot* ]]
+	undo
 }
 
 @test "undo: a dry run of quotas validates and shows them, and changes nothing" {

@@ -22,6 +22,29 @@
 	"interact with your cluster, or upgrade your brokers to version 2.3.0 or newer to avoid " \
 	"this error."
 
+/* In the order in which Apache's tool names them. */
+const struct entity_type entity_types[] = {
+	{"topics", CONFIG_RESOURCE_TOPIC, CONFIG_SOURCE_TOPIC, NULL, NULL, false},
+	{"clients", 0, 0, "client-id", "client-id", true},
+	{"users", 0, 0, "user", "user-principal", true},
+	{"brokers", CONFIG_RESOURCE_BROKER, CONFIG_SOURCE_DYNAMIC_BROKER, NULL, NULL, true},
+	{"ips", 0, 0, "ip", "ip", true},
+	{"client-metrics", CONFIG_RESOURCE_CLIENT_METRICS, CONFIG_SOURCE_CLIENT_METRICS, NULL, NULL,
+	 false},
+	{"groups", CONFIG_RESOURCE_GROUP, CONFIG_SOURCE_GROUP, NULL, NULL, false},
+	{"broker-loggers", CONFIG_RESOURCE_BROKER_LOGGER, CONFIG_SOURCE_DYNAMIC_BROKER_LOGGER, NULL,
+	 NULL, false},
+};
+
+const struct entity_type *entity_type_find(const char *plural)
+{
+	for (unsigned i = 0; i < ARRAY_LEN(entity_types); i++) {
+		if (strcmp(entity_types[i].plural, plural) == 0)
+			return &entity_types[i];
+	}
+	return NULL;
+}
+
 static const struct entity_type *alter_type(const struct config_alter *a)
 {
 	return a->entities->types[0];
@@ -41,19 +64,10 @@ int resource_refused(const struct entity_type *type, int code, struct str messag
 		       release);
 }
 
-/* A suggestion for the first unknown config name, or NULL. */
-static const char *change_meant(const struct entity_type *type, const struct changes *changes)
-{
-	for (size_t i = 0; i < changes->count; i++)
-		if (!config_def_find(type->resource, changes->items[i].name))
-			return config_meant(type->resource, changes->items[i].name);
-	return NULL;
-}
-
 /* Reports the outcome for one resource. */
 static void alter_report(struct config_alter *a, struct str name, int code, struct str message)
 {
-	const char *meant;
+	const char *meant = NULL;
 	struct err why = {0};
 
 	if (code == KERR_NONE) {
@@ -62,7 +76,8 @@ static void alter_report(struct config_alter *a, struct str name, int code, stru
 		return;
 	}
 	resource_refused(alter_type(a), code, message, &why);
-	meant = change_meant(alter_type(a), a->changes);
+	for (size_t i = 0; !meant && i < a->changes->count; i++)
+		meant = config_meant(alter_type(a)->resource, a->changes->items[i].name);
 	if (meant && !a->run->is_apache) {
 		size_t len = strlen(why.text);
 
@@ -113,7 +128,7 @@ static int alter_warn_risks(struct config_alter *a, struct err *err)
 		for (size_t i = 0; i < a->count; i++)
 			risks_propose_config(&proposal, alter_type(a)->resource, a->names[i],
 					     a->changes->items[k].name, a->changes->items[k].value);
-	return risks_check(a->run, a->client, &proposal, &a->risks, err);
+	return risks_warn(a->run, a->client, &proposal, err);
 }
 
 /* The prefix of tiered storage's settings is configurable. */

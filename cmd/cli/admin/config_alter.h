@@ -22,6 +22,12 @@ struct entity_type {
 	bool has_default; /* --entity-default means something */
 };
 
+#define ENTITY_TYPE_COUNT 8
+extern const struct entity_type entity_types[ENTITY_TYPE_COUNT];
+
+/* By its plural; NULL: there is none. */
+const struct entity_type *entity_type_find(const char *plural);
+
 #define ENTITIES_MAX 8
 
 /* Types and names as given; both lists are in the order of the command line and belong together by
@@ -61,7 +67,6 @@ struct config_alter {
 	const struct str *names;
 	size_t count, failed_count;
 	const struct changes *changes;
-	struct risks risks;
 	struct entity_diff *diffs; /* sorted; see config_undo.h */
 	size_t diff_count;
 };

@@ -12,6 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* For a request that only the wording of a loss depends on. */
+#define INHERITED_TIMEOUT_MS 2000
+
 /* ---- The old values -------------------------------------------------------------------------- */
 
 static bool diffs_are_shown(const struct config_alter *c)
@@ -42,8 +45,6 @@ static void diff_set_old(struct arena *a, struct config_diff *d, int own_source,
 		d->old_value = d->is_sensitive ? STR_LIT(REDACTED) : str_dup(a, config->value);
 		d->inherited = str_of(admin_configs_fallback(a, config));
 	}
-	if (str_is_null(d->inherited) && str_is(d->name, "log.retention.ms"))
-		d->inherited = str_of(cluster_default_retention(a, result));
 }
 
 static struct config_diff diff_of_change(struct arena *a, enum config_resource resource,
@@ -65,14 +66,12 @@ int config_undo_read(struct config_alter *c, struct err *err)
 	const struct entity_type *type = c->entities->types[0];
 	struct config_diff *blank = arena_array(c->arena, change_count + 1, sizeof(*blank));
 	struct str *keys = arena_array(c->arena, change_count + 1, sizeof(*keys));
-	bool is_broker = type->resource == CONFIG_RESOURCE_BROKER;
 	const struct config_query query = {
 		.type = type->resource,
 		.names = names,
 		.count = count,
-		/* All of a broker's, since log.retention.ms falls back to other keys. */
-		.keys = is_broker ? NULL : keys,
-		.key_count = is_broker ? 0 : change_count,
+		.keys = keys,
+		.key_count = change_count,
 		.with_synonyms = true,
 	};
 	struct config_stream stream;
@@ -108,6 +107,82 @@ int config_undo_read(struct config_alter *c, struct err *err)
 	admin_batch_fini(&batch);
 	qsort(c->diffs, c->diff_count, sizeof(*c->diffs), str_order);
 	return rc == E_INTERRUPTED ? err_set(err, rc, "%s", err_text(rc)) : 0;
+}
+
+/* The value that applies on a broker without dynamic configs; NULL if it is unknown. */
+static const char *broker_static_value(struct arena *a, struct str name,
+				       const struct describe_configs_response_result *broker)
+{
+	const char *value = NULL;
+
+	for (int32_t i = 0; i < broker->configs_count; i++) {
+		struct describe_configs_response_resource_result config = broker->configs[i];
+
+		if (!str_eq(config.name, name))
+			continue;
+		/* Skip the broker's own override, and fall back from the cluster-wide one. */
+		if (config.synonyms_count > 0 &&
+		    config.synonyms->source == CONFIG_SOURCE_DYNAMIC_BROKER) {
+			config.synonyms++;
+			config.synonyms_count--;
+		}
+		config.config_source = CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER;
+		value = admin_configs_fallback(a, &config);
+	}
+	if (!value && str_is(name, "log.retention.ms"))
+		return cluster_default_retention(a, broker);
+	return value;
+}
+
+/* The configs of the altered broker, or else of the first one. None after a failure. */
+static const struct describe_configs_response_result *broker_describe(struct config_alter *c)
+{
+	static const struct describe_configs_response_result none;
+	struct describe_configs_response_result *result;
+	const struct client_broker *brokers;
+	struct err ignored = {0};
+
+	if (client_refresh_wait(c->client, &ignored) < 0 ||
+	    client_brokers(c->client, &brokers) == 0)
+		return &none;
+
+	struct str id = str_of(arena_printf(c->arena, "%d", brokers[0].id));
+
+	if (c->entities->types[0]->resource == CONFIG_RESOURCE_BROKER && c->names[0].len > 0)
+		id = c->names[0];
+
+	const struct config_query query = {CONFIG_RESOURCE_BROKER, &id, 1, .with_synonyms = true,
+					   .timeout_ms = INHERITED_TIMEOUT_MS};
+
+	denials_begin_probe();
+	int rc = admin_configs_read(c->client, &query, c->arena, &result, &ignored);
+	denials_end_probe();
+
+	return rc == 0 ? result : &none;
+}
+
+/* Descriptions lack the values that the cluster-wide defaults override, and often the default
+ * retention time. Reads them from one broker, if the report of a loss depends on them. */
+static void diffs_read_inherited(struct config_alter *c)
+{
+	const struct describe_configs_response_result *broker = NULL;
+
+	for (size_t i = 0; i < c->diff_count; i++) {
+		for (size_t k = 0; c->diffs[i].is_accepted && k < c->diffs[i].count; k++) {
+			struct config_diff *d = &c->diffs[i].configs[k];
+			struct str name = d->name;
+
+			if (!d->is_known || !str_is_null(d->inherited) ||
+			    str_is_null(d->old_value) == str_is_null(d->new_value) ||
+			    !proposal_config_may_delete(name, d->new_value))
+				continue;
+			if (!broker)
+				broker = broker_describe(c);
+			if (str_is(name, "retention.ms"))
+				name = STR_LIT("log.retention.ms");
+			d->inherited = str_of(broker_static_value(c->arena, name, broker));
+		}
+	}
 }
 
 static struct entity_diff *diffs_find(const struct config_alter *c, struct str name)
@@ -183,8 +258,10 @@ static bool revert_check(struct config_alter *c, const struct config_diff *d)
 	if (obstacle)
 		undo_cannot_restore(&c->undo, arena_printf(c->arena, "the old %s, which %s",
 							   d->name.data, obstacle));
-	if (risks_config_deletes(&c->risks, d->name, before.data, after.data))
-		undo_cannot_restore(&c->undo, "records that the new configs delete");
+	if (proposal_config_deletes(d->name, before.data, after.data))
+		undo_cannot_restore(&c->undo, before.data && after.data
+						      ? "records that the new configs delete"
+						      : "records that the new configs may delete");
 	return !obstacle;
 }
 
@@ -258,6 +335,7 @@ static bool entities_are_alike(const struct entity_diff *a, const struct entity_
 
 static void revert_all(struct config_alter *c)
 {
+	diffs_read_inherited(c);
 	for (size_t first = 0, end = 0; first < c->diff_count; first = end) {
 		while (end < c->diff_count && entities_are_alike(&c->diffs[first], &c->diffs[end]))
 			end++;
@@ -293,20 +371,23 @@ static const char *value_cell(struct arena *a, const struct config_diff *d, stru
 
 static void diffs_print(const struct config_alter *c)
 {
-	static const char *const titles[] = {"CONFIG", "OLD", "NEW", "TOPIC"};
-	bool has_several = c->diff_count > 1; /* only topics are altered together */
+	static const char *const titles[] = {"TOPIC", "CONFIG", "OLD", "NEW"};
+	unsigned first = c->diff_count > 1 ? 0 : 1; /* only topics are altered together */
 	struct arena *a = c->arena;
 	struct grid t;
 
-	grid_init(&t, a, titles, ARRAY_LEN(titles) - !has_several);
+	grid_init(&t, a, titles + first, ARRAY_LEN(titles) - first);
 	for (size_t i = 0; i < c->diff_count; i++) {
 		for (size_t k = 0; c->diffs[i].is_accepted && k < c->diffs[i].count; k++) {
 			const struct config_diff *d = &c->diffs[i].configs[k];
+			const char *cells[] = {
+				escape_terminal_str(a, c->diffs[i].name),
+				d->name.data,
+				d->is_known ? value_cell(a, d, d->old_value) : "unknown",
+				value_cell(a, d, d->new_value),
+			};
 
-			grid_add(&t, d->name.data,
-				 d->is_known ? value_cell(a, d, d->old_value) : "unknown",
-				 value_cell(a, d, d->new_value),
-				 escape_terminal_str(a, c->diffs[i].name));
+			grid_row(&t, cells + first);
 		}
 	}
 	if (t.row_count > 0)

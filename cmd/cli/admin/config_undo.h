@@ -33,7 +33,8 @@ void config_undo_quotas(struct config_alter *c, const struct describe_client_quo
 
 /* Adds the member "old". */
 void config_undo_json(const struct config_alter *c, struct json_out *j, struct str name);
-/* At a terminal, prints the old and new values of the accepted changes, and their undo. */
+/* At a terminal, prints the old and new values of the accepted changes, and their undo. The
+ * client must still be open. */
 void config_undo_print(struct config_alter *c);
 
 #endif

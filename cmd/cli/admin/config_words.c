@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define TYPO_DISTANCE_MAX 2
+
 const char *config_of_topics(struct str broker_config)
 {
 	const struct config_def *broker = config_def_find(CONFIG_RESOURCE_BROKER, broker_config);
@@ -32,9 +34,13 @@ const char *config_meant(enum config_resource resource, struct str name)
 	const struct config_def *of_topic = config_def_find(CONFIG_RESOURCE_TOPIC, name);
 	char text[128];
 
-	if (resource == CONFIG_RESOURCE_BROKER && of_topic && of_topic->synonyms &&
-	    of_topic->synonyms[0] >= 0)
-		return defs[of_topic->synonyms[0]].name;
+	if (config_def_find(resource, name))
+		return NULL;
+	if (resource == CONFIG_RESOURCE_BROKER && of_topic) {
+		if (of_topic->synonyms && of_topic->synonyms[0] >= 0)
+			return defs[of_topic->synonyms[0]].name;
+		return "to set it on a topic";
+	}
 	if (resource == CONFIG_RESOURCE_TOPIC)
 		meant = config_of_topics(name);
 	/* Also try "retention.hours" as a broker config without its "log." prefix. */
@@ -47,6 +53,10 @@ const char *config_meant(enum config_resource resource, struct str name)
 	near_init(&near, text);
 	for (size_t i = 0; i < count; i++)
 		near_offer(&near, defs[i].name);
+	/* A broker config that is not a plain typo may belong to a plugin. */
+	if (resource == CONFIG_RESOURCE_BROKER && near.best &&
+	    near_distance(text, near.best) > TYPO_DISTANCE_MAX)
+		return NULL;
 	return near.best;
 }
 

@@ -10,7 +10,7 @@ const char *config_of_topics(struct str broker_config);
 
 /* Suggests a replacement for an unknown config name: the topic config that corresponds to a broker
  * config (retention.ms for log.retention.hours) or the reverse, else the closest name. NULL: none
- * is close. */
+ * is close, or the name is valid. */
 const char *config_meant(enum config_resource resource, struct str name);
 
 /* Converts "7d" to milliseconds and "10MB" to bytes. Any other value is returned unchanged, for the

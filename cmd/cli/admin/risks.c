@@ -4,27 +4,9 @@
 #include "cmd/cli/terminal/confirm.h"
 #include "cmd/cli/terminal/interactive.h"
 
-#include "base/near.h"
 #include "client/denials.h"
 #include "client/guard/guard.h"
 #include "output/print.h"
-
-#define TYPO_DISTANCE_MAX 2
-
-/* NULL for a valid name, and for one that resembles none: it may belong to a plugin. */
-static const char *broker_config_meant(struct arena *arena, struct str name)
-{
-	if (config_def_find(CONFIG_RESOURCE_BROKER, name))
-		return NULL;
-
-	const char *meant = config_meant(CONFIG_RESOURCE_BROKER, name);
-
-	if (config_def_find(CONFIG_RESOURCE_TOPIC, name))
-		return meant && config_of_topics(str_of(meant)) ? meant : "to set it on a topic";
-	if (meant && near_distance(str_dup(arena, name).data, meant) <= TYPO_DISTANCE_MAX)
-		return meant;
-	return NULL;
-}
 
 void risks_propose_config(struct proposal *proposal, enum config_resource type, struct str resource,
 			  struct str name, struct str value)
@@ -34,7 +16,7 @@ void risks_propose_config(struct proposal *proposal, enum config_resource type, 
 				    .owner_type = type, .owner = resource};
 
 	if (type == CONFIG_RESOURCE_BROKER && !str_is_null(value))
-		override.meant = broker_config_meant(proposal->arena, name);
+		override.meant = config_meant(type, name);
 	proposal_add(proposal, override);
 	if (type == CONFIG_RESOURCE_BROKER && resource.len == 0 && config_of_topics(name)) {
 		change.topic = STR_NULL;
@@ -50,30 +32,23 @@ int risks_warn(const struct run *run, struct client *client, const struct propos
 {
 	struct risks risks;
 
-	return risks_check(run, client, proposal, &risks, err);
-}
-
-int risks_check(const struct run *run, struct client *client, const struct proposal *proposal,
-		struct risks *risks, struct err *err)
-{
-	*risks = (struct risks){0};
 	if (run->is_apache)
 		return 0;
 
 	denials_begin_probe();
-	int rc = proposal_check(proposal, client, risks, err);
+	int rc = proposal_check(proposal, client, &risks, err);
 	denials_end_probe();
 
 	if (rc == E_UNREACHABLE || rc == E_TIMEOUT || rc == E_AUTH || rc == E_INTERRUPTED)
 		return rc;
 	*err = (struct err){0};
 	for (enum risk risk = 0; risk < RISK_COUNT; risk++) {
-		const char *text = risks_text(risks, risk, proposal->arena);
+		const char *text = risks_text(&risks, risk, proposal->arena);
 
 		if (!text)
 			continue;
 		output_warn(run, "%s", text);
-		if (risks_is_harm(risks, risk) && confirm_is_possible())
+		if (risks_is_harm(&risks, risk) && confirm_is_possible())
 			guard_add_warning(client);
 	}
 	return 0;

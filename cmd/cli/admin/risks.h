@@ -15,9 +15,6 @@ void risks_propose_config(struct proposal *proposal, enum config_resource type, 
  * cluster is unreachable, the login is refused, or the command is interrupted. */
 MUST_USE int risks_warn(const struct run *run, struct client *client,
 			const struct proposal *proposal, struct err *err);
-/* The same, and returns the findings. */
-MUST_USE int risks_check(const struct run *run, struct client *client,
-			 const struct proposal *proposal, struct risks *risks, struct err *err);
 
 /* Whether to note that a topic or group is created implicitly. At a terminal its name may be a
  * typo, whereas scripts rely on it. */
