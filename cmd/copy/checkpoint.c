@@ -280,8 +280,7 @@ static void part_decode(struct copy_part *part, struct position *at)
 	const struct copy_topic *t = part->topic;
 
 	(void)retention_decode(at, text_before(t->origin, '/'), t->id);
-	part->committed_caught_up_ms = tombstones_parse(at);
-	part->committed_last = history_parse(at);
+	part->committed_last = history_parse(at, &part->committed_caught_up_ms);
 	if (stamp_layout(t, at->metadata) < 0)
 		part->committed_last = (struct last_record){0};
 }
@@ -843,7 +842,6 @@ int checkpoint_write(struct copying *c, struct err *err)
 	arena_init(&arena);
 	for (size_t i = 0; i < c->dirty_count; i++) {
 		const struct copy_topic *t = c->dirty[i]->topic;
-		const char *caught_up = tombstones_format(c->dirty[i], &arena);
 		const char *last = history_format(c, c->dirty[i], &arena);
 
 		at[i] = (struct position){
@@ -851,8 +849,8 @@ int checkpoint_write(struct copying *c, struct err *err)
 			.partition = c->dirty[i]->index,
 			.offset = c->dirty[i]->next_offset,
 			.leader_epoch = c->dirty[i]->next_epoch,
-			.metadata = str_of(arena_printf(&arena, "%s%s%.*s%s", caught_up, last,
-							STR(t->stamp), layout_suffixes[t->layout])),
+			.metadata = str_of(arena_printf(&arena, "%s%.*s%s", last, STR(t->stamp),
+							layout_suffixes[t->layout])),
 		};
 	}
 	for (size_t i = 0; rc == 0 && i < c->dirty_count; i += COMMIT_OFFSETS_MAX) {

@@ -409,7 +409,7 @@ void history_take_batch(struct copying *c, struct copy_part *part, const struct 
 /* The field of the metadata for `next_offset`; may be empty. */
 const char *history_format(struct copying *c, struct copy_part *part, struct arena *arena);
 /* Removes that from at->metadata. */
-struct last_record history_parse(struct position *at);
+struct last_record history_parse(struct position *at, int64_t *caught_up_ms);
 /* Sets `is_truncated` of the partitions that have other records before these offsets. */
 MUST_USE int history_check(struct copying *c, const struct position *offsets, size_t count,
 			   struct err *err);
@@ -420,10 +420,8 @@ void tombstones_configure(struct copy_topic *t, const struct topic_configs *sour
 void tombstones_plan(struct copying *c, int64_t listed_ms);
 /* For a run that follows. Waits, and may leave partitions dirty. */
 MUST_USE int tombstones_renew_marks(struct copying *c, struct err *err);
-/* The field of the metadata for `next_offset`; may be empty. */
-const char *tombstones_format(struct copy_part *part, struct arena *arena);
-/* Removes that from at->metadata, and returns its time or 0. */
-int64_t tombstones_parse(struct position *at);
+/* The time to commit with `next_offset`; 0: none. */
+int64_t tombstones_caught_up_ms(struct copy_part *part);
 /* `resumes`: at the offset that was last fetched. */
 void tombstones_position(struct copy_part *part, bool resumes);
 /* Before a batch in or before which compaction has removed offsets. */

@@ -4,7 +4,13 @@
  *	last=COMMITTED-OFFSET,RECORD-OFFSET,TIMESTAMP,CRC STAMP
  *
  * It precedes the stamp because release 0.5.0 continues at an offset without a stamp, but starts
- * over at one with an unknown suffix. */
+ * over at one with an unknown suffix.
+ *
+ * Release 0.7.0 finds the stamp only directly after these four int64 fields, but ignores the upper
+ * 32 bits of CRC. They hold the time at which the copy was last caught up (tombstones.c), in
+ * unsigned seconds since 1970, or 0. It is rounded down, so that a short delete.retention.ms causes
+ * a warning up to a second early rather than none. If there is a time but no record,
+ * COMMITTED-OFFSET is -1, which matches no offset. */
 #include "cmd/copy/copy_int.h"
 
 #include "base/mem.h"
@@ -13,7 +19,9 @@
 #include <stdio.h>
 
 #define PREFIX "last="
+/* As in release 0.7.0. Any four int64 values fit. */
 #define FIELDS_LEN_MAX 96
+#define CAUGHT_UP_SHIFT 32
 /* Whole batches pass without being decompressed, so only a partition's last one before a commit is
  * decoded. This much memory holds them until then. */
 #define HELD_BYTES_MAX ((size_t)8 << 20)
@@ -43,22 +51,27 @@ void history_take_batch(struct copying *c, struct copy_part *part, const struct 
 const char *history_format(struct copying *c, struct copy_part *part, struct arena *arena)
 {
 	const struct last_record *last = &part->last;
+	const uint64_t time_bits = (uint64_t)(tombstones_caught_up_ms(part) / 1000)
+				   << CAUGHT_UP_SHIFT;
 
 	if (part->held.data)
 		history_set(c, part,
 			    continuity_last_of(&c->history_relay, &part->held, part->next_offset));
-	if (last->next_offset == 0 || last->offset >= part->next_offset)
-		return "";
-	return arena_printf(arena, PREFIX "%" PRId64 ",%" PRId64 ",%" PRId64 ",%" PRIu32 " ",
-			    part->next_offset, last->offset, last->digest.timestamp,
-			    last->digest.crc);
+	if (last->next_offset != 0 && last->offset < part->next_offset)
+		return arena_printf(arena, PREFIX "%" PRId64 ",%" PRId64 ",%" PRId64 ",%" PRId64 " ",
+				    part->next_offset, last->offset, last->digest.timestamp,
+				    (int64_t)(time_bits | last->digest.crc));
+	if (time_bits != 0)
+		return arena_printf(arena, PREFIX "-1,0,0,%" PRId64 " ", (int64_t)time_bits);
+	return "";
 }
 
-struct last_record history_parse(struct position *at)
+struct last_record history_parse(struct position *at, int64_t *caught_up_ms)
 {
 	char text[FIELDS_LEN_MAX] = "", *next = text + strlen(PREFIX);
 	int64_t fields[4];
 
+	*caught_up_ms = 0;
 	if (at->metadata.len > 0)
 		snprintf(text, sizeof(text), "%.*s", STR(at->metadata));
 	if (strncmp(text, PREFIX, strlen(PREFIX)) != 0)
@@ -70,6 +83,7 @@ struct last_record history_parse(struct position *at)
 	}
 	at->metadata.data += next - text;
 	at->metadata.len -= (size_t)(next - text);
+	*caught_up_ms = (int64_t)((uint64_t)fields[3] >> CAUGHT_UP_SHIFT) * 1000;
 	/* A restore moves an offset, but keeps its metadata. */
 	if (fields[0] != at->offset)
 		return (struct last_record){0};

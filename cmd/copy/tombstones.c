@@ -2,9 +2,7 @@
  *
  * A mark is the end of a source partition at some time. Once the partition is copied up to its
  * mark, it was caught up as of that time. For a compacted source, the metadata of a committed
- * offset has the latest such time, before the fields of history.c:
- *
- *	caught-up=MILLISECONDS
+ * offset has the latest such time: see history.c.
  *
  * A partition without one counts as caught up when the run begins. */
 #include "cmd/copy/copy_int.h"
@@ -12,12 +10,6 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "transfer/lateness.h"
-
-#include <inttypes.h>
-#include <stdio.h>
-
-#define PREFIX "caught-up="
-#define FIELD_LEN_MAX 40
 
 void tombstones_configure(struct copy_topic *t, const struct topic_configs *source)
 {
@@ -119,30 +111,12 @@ static bool topic_needs_tombstones(const struct copy_topic *t, int64_t uncommitt
 	       (t->target->had_records || t->copied_count + uncommitted_count > 0);
 }
 
-const char *tombstones_format(struct copy_part *part, struct arena *arena)
+int64_t tombstones_caught_up_ms(struct copy_part *part)
 {
 	if (!topic_needs_tombstones(part->topic, part->taken_count))
-		return "";
+		return 0;
 	part_reach_mark(part);
-	return arena_printf(arena, PREFIX "%" PRId64 " ", part->caught_up_ms);
-}
-
-int64_t tombstones_parse(struct position *at)
-{
-	char text[FIELD_LEN_MAX] = "", *end;
-
-	if (at->metadata.len > 0)
-		snprintf(text, sizeof(text), "%.*s", STR(at->metadata));
-	if (strncmp(text, PREFIX, strlen(PREFIX)) != 0)
-		return 0;
-
-	const int64_t caught_up_ms = strtoll(text + strlen(PREFIX), &end, 10);
-
-	if (*end++ != ' ')
-		return 0;
-	at->metadata.data += end - text;
-	at->metadata.len -= (size_t)(end - text);
-	return caught_up_ms;
+	return part->caught_up_ms;
 }
 
 void tombstones_position(struct copy_part *part, bool resumes)

@@ -275,24 +275,57 @@ add_gap()
 	err_has "copy: src was compacted"
 }
 
+# parse_stamp GROUP: as release 0.7.0 does. Sets `record`, `crc`, `caught_up` (seconds) and `stamp`.
+parse_stamp()
+{
+	[[ $(metadata "$1") =~ ^last=((-?[0-9]+,){3})(-?[0-9]+)\ (kavka-copy( [^ ]+){2}\ mirrored)$ ]] ||
+		return
+	record=${BASH_REMATCH[1]} stamp=${BASH_REMATCH[4]}
+	crc=$((BASH_REMATCH[3] & 0xffffffff)) caught_up=$((BASH_REMATCH[3] >> 32 & 0xffffffff))
+}
+
+@test "tombstones: the time is stored where release 0.7.0 ignores it, also after 2038" {
+	local plain earliest=$((EPOCHSECONDS + 7000 * 86400))
+
+	start_shifted
+	clock +7000d
+	kavka producer src -p 0 --key gone --value 1
+	kavka copy src dst -G copy
+	parse_stamp copy
+	[ "$caught_up" = 0 ]
+	plain="$record$crc $stamp"
+	kavka configs --alter --topic src --add-config cleanup.policy=compact
+	kavka copy src dst -G copy
+	kavka copy src dst -G copy
+	[ "$(values dst)" = 1 ]
+	parse_stamp copy
+	[ "$record$crc $stamp" = "$plain" ]
+	((caught_up >= earliest && caught_up < earliest + 86400))
+	kavka copy src dst -G tail --offset end
+	parse_stamp tail
+	[ "$record$crc" = -1,0,0,0 ]
+	((caught_up >= earliest))
+}
+
 @test "tombstones: an offset without a time, as from release 0.7.0, causes no warning" {
 	start_compacted
 	kavka copy src dst -G copy
-	commit copy 1 "$(metadata copy | sed 's/^caught-up=[0-9]* //')"
+	parse_stamp copy
+	commit copy 1 "last=$record$crc $stamp"
 	add_gap
 	clock +3d
 	silently kavka copy src dst -G copy --quiet
 }
 
 @test "tombstones: a copy that follows an idle topic stays caught up" {
-	is_caught_up_after() { [[ $(metadata copy) =~ caught-up=([0-9]+) ]] && ((BASH_REMATCH[1] > $1)); }
+	is_caught_up_after() { parse_stamp copy && ((caught_up > $1)); }
 
 	start_compacted
 	"${shifted[@]}" "$KAVKA_BIN" copy src dst -G copy --follow -b "$BROKER" 3>&- &
 	follower=$!
 	wait_for 60 is_caught_up_after 0
 	clock +3d
-	wait_for 60 is_caught_up_after "$(date -d '2 days' +%s)000"
+	wait_for 60 is_caught_up_after "$(date -d '2 days' +%s)"
 	kill "$follower"
 	wait "$follower" || true
 	follower=
