@@ -1,6 +1,7 @@
 #include "cmd/backup/state.h"
 
 #include "backup/text_rows.h"
+#include "client/consumer/retention.h"
 
 #include <inttypes.h>
 
@@ -12,7 +13,8 @@ static void write_offset(const struct position *p, struct out *out)
 {
 	text_rows_put_str(out, p->topic);
 	out_printf(out, " %d %" PRId64, p->partition, p->offset);
-	text_rows_put_str(out, p->metadata);
+	/* Release 0.7.0 would restore the tag, which names the id of the original topic. */
+	text_rows_put_str(out, retention_strip(p->metadata));
 	out_byte(out, '\n');
 }
 

@@ -214,6 +214,8 @@ silently()
 	kavka copy src dst --keep-progress 30d
 	letter 2
 	kavka backup saved --topic src
+	grep -rq last= saved
+	run -1 grep -r retained saved
 	kavka topics delete src
 	wait_for 60 lacks_line src kavka topics list
 	kavka restore saved
