@@ -17,6 +17,7 @@
 #include "cmd/consumer/writer.h"
 
 #include "client/consumer/consumer.h"
+#include "client/consumer/retention.h"
 #include "client/producer/key_partition.h"
 #include "format/collector.h"
 #include "range/place.h"
@@ -56,7 +57,7 @@ struct consumer_args {
 	size_t partition_count; /* 0: all */
 	enum key_partitioner partitioner;
 	int64_t memory_bytes_max;
-	int64_t keep_progress_ms;
+	struct offset_retention retention;
 	bool is_tail;
 	bool is_share;          /* share-consumer */
 	const char *confluent_format; /* NULL: the formatter is not one of Confluent's */
@@ -152,6 +153,7 @@ struct consuming {
 	struct consumer_plan plan;
 	struct connection connection;
 	struct consumer *consumer;
+	struct offset_retention retention;
 	struct signals signals;
 	struct decoding decoding;
 	struct range range;

@@ -1,6 +1,7 @@
 /* One run of the consumer: polling, printing, and an end that leaves the group where the output
  * ended. */
 #include "cmd/cli/process/streams.h"
+#include "cmd/cli/records/keep_progress.h"
 #include "cmd/cli/terminal/interactive.h"
 #include "cmd/consumer/consumer_int.h"
 #include "cmd/consumer/exec.h"
@@ -652,6 +653,7 @@ static int consuming_end(struct consuming *k, int rc, const struct err *err)
 		commit_gaps_report_filtered(k);
 		explain_unread(k);
 	}
+	keep_progress_report(k->run, &k->retention, code != EXIT_OK || close_rc < 0);
 	code = consumer_report_summary(k, rc, err, close_rc < 0 ? &close_err : NULL, code);
 	if (k->args->systest_events)
 		print_text("shutdown_complete\n");

@@ -85,7 +85,7 @@ int exec_check(const struct run *run, struct consumer_args *args, struct err *er
 	if (str_is(output, "csv") || str_is(output, "table"))
 		return err_set(err, E_USAGE, "--exec cannot be combined with --output %s",
 			       args->output.format);
-	if (keep_progress_parse(args->keep_progress, &args->keep_progress_ms, err) < 0)
+	if (keep_progress_parse(run, args->keep_progress, &args->retention, err) < 0)
 		return E_USAGE;
 	if (!args->dead_letter)
 		return 0;
@@ -241,8 +241,9 @@ int exec_open(struct consuming *k, struct err *err)
 	arena_init(&x->arena);
 	out_init(&x->formatted, SIZE_MAX / 2);
 	keep_progress_check(k->run, k->connection.config, k->plan.commits && !k->plan.assigns);
+	k->retention = k->args->retention;
 	if (k->plan.commits)
-		consumer_set_retention(k->consumer, k->args->keep_progress_ms);
+		consumer_set_retention(k->consumer, &k->retention);
 
 	int rc = exec_shell_open(&x->shell, k->connection.client, err);
 

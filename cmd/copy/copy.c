@@ -36,6 +36,7 @@ struct copy {
 	enum output_format format;
 	struct cluster_args to; /* with what copy_implied_target() adds */
 	struct copy_options options;
+	struct offset_retention retention;
 	struct decoding decoding;
 	struct copying *copying;
 	struct signals signals;
@@ -286,7 +287,8 @@ static int copy_options(struct copy *c, struct err *err)
 			       "--format is only for a command whose input is not JSON");
 	if (args->partitioner && key_partitioner_parse(args->partitioner, &o->partitioner, err) < 0)
 		return E_USAGE;
-	if (keep_progress && keep_progress_parse(keep_progress, &o->keep_progress_ms, err) < 0)
+	o->retention = &c->retention;
+	if (keep_progress && keep_progress_parse(run, keep_progress, o->retention, err) < 0)
 		return E_USAGE;
 	if (args->origins) {
 		o->origins = filter_new(
@@ -474,6 +476,7 @@ static int copy_until_done(struct copy *c)
 	progress_end(&c->progress);
 	signals_stop(&c->signals);
 	caveats_report_times(c->run, copying_times(c->copying));
+	keep_progress_report(c->run, &c->retention, rc < 0);
 	if (rc < 0)
 		code = help_failure(c->run, &err);
 	if (rc < 0 ? copying_count(c->copying) > 0 : copying_is_partial(c->copying))

@@ -742,7 +742,7 @@ static void session_end(struct copying *c, bool is_done)
 		(void)!producer_settle(c->producer, NULL);
 	/* Any session may be the last to join the group. */
 	if (c->reader.consumer && !c->must_fence)
-		consumer_set_retention(c->reader.consumer, c->options.keep_progress_ms);
+		consumer_set_retention(c->reader.consumer, c->options.retention);
 	reader_fini(&c->reader);
 	producer_free(c->producer);
 	c->producer = NULL;

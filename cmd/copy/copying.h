@@ -35,7 +35,6 @@ struct copy_options {
 	struct filter *origins;   /* those that a letter may name; NULL: any */
 	const char *group;        /* NULL: named after source and target */
 	const char *group_prefix; /* before that generated name; may be NULL */
-	int64_t keep_progress_ms; /* retention of the group's offsets; 0: the broker's */
 	bool avoids_group;        /* the source is only read, and the next run starts over */
 	bool is_one_cluster;      /* both configs are for the same one */
 	bool follows;             /* topics and partitions that appear later are copied too */
@@ -65,6 +64,8 @@ struct copy_options {
 	/* After each commit: the records copied so far. */
 	void (*progress)(void *ctx, int64_t copied_count);
 	void *ctx;
+
+	struct offset_retention *retention; /* of the group's offsets; may be NULL */
 };
 
 /* Of several that apply to a topic, the last in this order. */

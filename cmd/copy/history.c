@@ -58,7 +58,8 @@ const char *history_format(struct copying *c, struct copy_part *part, struct are
 		history_set(c, part,
 			    continuity_last_of(&c->history_relay, &part->held, part->next_offset));
 	if (last->next_offset != 0 && last->offset < part->next_offset)
-		return arena_printf(arena, PREFIX "%" PRId64 ",%" PRId64 ",%" PRId64 ",%" PRId64 " ",
+		return arena_printf(arena,
+				    PREFIX "%" PRId64 ",%" PRId64 ",%" PRId64 ",%" PRId64 " ",
 				    part->next_offset, last->offset, last->digest.timestamp,
 				    (int64_t)(time_bits | last->digest.crc));
 	if (time_bits != 0)

@@ -184,6 +184,26 @@ silently()
 	silently work job --from-beginning
 	silently work job --from-beginning
 	[ "$(cat job)" = 1 ]
+	run -0 --separate-stderr work job --keep-progress 30d
+	err_has "warning: the broker refused --keep-progress"
+}
+
+@test "progress: a copy warns once if the broker refuses --keep-progress" {
+	# Enough for the stamp, but not for the tag as well.
+	start offset.metadata.max.bytes=150
+	run -0 --separate-stderr kavka copy src dst --keep-progress 30d --quiet
+	err_has "warning: the broker refused --keep-progress"
+	[ "${#stderr_lines[@]}" = 1 ]
+}
+
+@test "progress: only an explicit --keep-progress shortens the broker's retention" {
+	start offsets.retention.minutes=$((401 * 24 * 60))
+	silently work job
+	[ "$(metadata job)" = "" ]
+	silently kavka copy src --to-origin -G copy --quiet
+	[[ $(metadata copy) == kavka-copy* ]]
+	silently work job --keep-progress 400d
+	[[ $(metadata job) == retained=* ]]
 }
 
 @test "progress: an offset that was committed to a re-created topic skips none of its records" {
@@ -214,7 +234,7 @@ silently()
 	kavka copy src dst --keep-progress 30d
 	letter 2
 	kavka backup saved --topic src
-	grep -rq last= saved
+	grep -rq mirrored saved
 	run -1 grep -r retained saved
 	kavka topics delete src
 	wait_for 60 lacks_line src kavka topics list
@@ -280,8 +300,7 @@ add_gap()
 # parse_stamp GROUP: as release 0.7.0 does. Sets `record`, `crc`, `caught_up` (seconds) and `stamp`.
 parse_stamp()
 {
-	[[ $(metadata "$1") =~ ^last=((-?[0-9]+,){3})(-?[0-9]+)\ (kavka-copy( [^ ]+){2}\ mirrored)$ ]] ||
-		return
+	[[ $(metadata "$1") =~ ^last=((-?[0-9]+,){3})(-?[0-9]+)\ (kavka-copy\ .*)$ ]] || return
 	record=${BASH_REMATCH[1]} stamp=${BASH_REMATCH[4]}
 	crc=$((BASH_REMATCH[3] & 0xffffffff)) caught_up=$((BASH_REMATCH[3] >> 32 & 0xffffffff))
 }

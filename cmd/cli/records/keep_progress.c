@@ -7,17 +7,22 @@
 
 /* A century. Apache Kafka adds the current time without checking for overflow. */
 #define RETENTION_MS_MAX (INT64_C(36500) * 24 * 3600 * 1000)
+#define EXPIRY_TEXT "the offsets may expire after the broker's offsets.retention.minutes"
 
-int keep_progress_parse(const char *text, int64_t *retention_ms, struct err *err)
+int keep_progress_parse(const struct run *run, const char *text, struct offset_retention *out,
+			struct err *err)
 {
+	int64_t time_ms;
+
 	/* A bare number would be milliseconds, and expire the offsets at once. */
-	if (duration_parse(text, retention_ms, NULL) < 0 || *retention_ms < 0 ||
-	    (*retention_ms > 0 && !isalpha((unsigned char)text[strlen(text) - 1])))
+	if (duration_parse(text, &time_ms, NULL) < 0 || time_ms < 0 ||
+	    (time_ms > 0 && !isalpha((unsigned char)text[strlen(text) - 1])))
 		return err_set(err, E_USAGE,
 			       "--keep-progress: invalid duration '%s': expected a number with a "
 			       "unit, such as 30d, or 0",
 			       text);
-	*retention_ms = MIN(*retention_ms, RETENTION_MS_MAX);
+	*out = (struct offset_retention){.time_ms = MIN(time_ms, RETENTION_MS_MAX),
+					 .is_minimum = !opt_given(run, "keep-progress")};
 	return 0;
 }
 
@@ -30,4 +35,29 @@ void keep_progress_check(const struct run *run, const struct client_config *conf
 				 "commits its offsets");
 	else if (str_is_nocase(str_of(client_config_str(config, CC_GROUP_PROTOCOL)), "consumer"))
 		output_warn(run, "--keep-progress has no effect with group.protocol=consumer");
+}
+
+void keep_progress_report(const struct run *run, const struct offset_retention *retention,
+			  bool has_failed)
+{
+	switch (retention->outcome) {
+	case RETENTION_OK: break;
+	case RETENTION_REFUSED:
+		if (opt_given(run, "keep-progress"))
+			output_warn(run, "the broker refused --keep-progress: " EXPIRY_TEXT);
+		break;
+	case RETENTION_REBALANCING:
+		/* Ordinary among several workers, and the next owner sets the retention. */
+		if (!has_failed)
+			output_note(run, "the run ended during a rebalance: " EXPIRY_TEXT);
+		break;
+	case RETENTION_EVICTED:
+		if (!has_failed)
+			output_warn(run, "the run has lost its group membership: " EXPIRY_TEXT);
+		break;
+	case RETENTION_UNCONFIRMED:
+		if (!has_failed)
+			output_warn(run, "the last commit was not confirmed: " EXPIRY_TEXT);
+		break;
+	}
 }

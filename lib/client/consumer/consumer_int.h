@@ -213,6 +213,7 @@ struct member {
 	const char *instance_id;	/* NULL: dynamic */
 	int32_t generation;
 	unsigned lost_count; /* calls of member_lost() */
+	bool was_assigned;   /* classic: its last assignment had partitions */
 	bool is_leader, skips_assignment, needs_rejoin;
 	enum assignor assignors[ASSIGNOR_COUNT];
 	size_t assignor_count;
@@ -336,7 +337,7 @@ struct consumer {
 	struct err err;			/* to be told by the next poll */
 	struct member member;
 	struct auto_commit commit;
-	int64_t retention_ms; /* of the offsets, after consumer_close(); 0: the broker's */
+	struct offset_retention *retention; /* the caller's; may be NULL */
 	uint64_t reset_count; /* of the positions of all partitions */
 };
 

@@ -287,6 +287,7 @@ static void member_take(struct consumer *k, const struct consumer_protocol_assig
 	if (has_revoked)
 		member_tell(k, k->options.revoked, pick_unkept, true);
 	member_tell(k, k->options.assigned, pick_new, false);
+	m->was_assigned = k->parts.count > 0;
 	/* What we gave up can be given to others now. */
 	if (has_revoked && member_is_cooperative(k))
 		m->needs_rejoin = true;

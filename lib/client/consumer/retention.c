@@ -7,6 +7,7 @@
  *   with a new fetch. */
 #define SAY_PLACE "client/retention"
 #include "client/consumer/retention.h"
+#include "client/admin/admin_configs.h"
 #include "client/consumer/consumer_int.h"
 #include "client/offsets.h"
 
@@ -25,6 +26,8 @@
 #define COMMIT_OFFSETS_MAX 1000
 /* For each request's worth of offsets. Leaves time to leave the group after a signal. */
 #define TIMEOUT_MS 3000
+/* For reading the broker's retention, on a connection that has just answered. */
+#define PROBE_TIMEOUT_MS 500
 /* Transaction markers follow their commit within milliseconds. */
 #define BACKOFF_MS_MIN 5
 #define BACKOFF_MS_MAX 200
@@ -117,6 +120,8 @@ struct retention {
 	struct call call;
 	int32_t generation;
 	unsigned lost_count; /* the member's, at the start */
+	int kafka_error;     /* of the last commit */
+	int64_t broker_ms;   /* offsets.retention.minutes; 0: unknown, -1: not yet requested */
 
 	/* of one request's worth of offsets */
 	const struct position *wanted;
@@ -125,9 +130,9 @@ struct retention {
 	int32_t coordinator_id; /* that answered the last fetch */
 };
 
-void consumer_set_retention(struct consumer *k, int64_t retention_ms)
+void consumer_set_retention(struct consumer *k, struct offset_retention *retention)
 {
-	k->retention_ms = retention_ms;
+	k->retention = retention;
 }
 
 /* A rebalance that waits for this member's commit has not yet changed its assignment. */
@@ -135,9 +140,8 @@ static bool retention_owns_partitions(const struct retention *r)
 {
 	const struct member *m = &r->consumer->member;
 
-	return !m->is_modern && (m->state == MEMBER_STABLE || member_awaits_commit(m)) &&
-	       m->generation > 0 && m->generation == r->generation &&
-	       m->lost_count == r->lost_count;
+	return (m->state == MEMBER_STABLE || member_awaits_commit(m)) && m->generation > 0 &&
+	       m->generation == r->generation && m->lost_count == r->lost_count;
 }
 
 /* Sends r->call to the coordinator and waits. The caller frees the response. */
@@ -180,13 +184,45 @@ static int retention_fetch(struct retention *r, struct position **out, size_t *c
 	return rc;
 }
 
+/* Sets r->broker_ms. 0 or E_INTERRUPTED: most principals may not read a broker's configs. */
+static int retention_probe_broker(struct retention *r)
+{
+	const struct str key = STR_LIT("offsets.retention.minutes");
+	const struct str name = str_of(arena_printf(&r->arena, "%d", r->coordinator_id));
+	const struct config_query query = {.type = CONFIG_RESOURCE_BROKER,
+					   .names = &name,
+					   .count = 1,
+					   .keys = &key,
+					   .key_count = 1};
+
+	r->call = (struct call){.api_key = API_DESCRIBE_CONFIGS,
+				.request = admin_configs_request(&r->arena, &query),
+				.attempt_ms = PROBE_TIMEOUT_MS,
+				.no_retry = true};
+
+	const int rc = retention_call(r);
+	const struct describe_configs_response *response = r->call.response;
+
+	r->broker_ms = 0;
+	if (rc == 0 && response->results_count == 1) {
+		const struct str value = admin_configs_value(response->results, key);
+		const int64_t minutes =
+			strtoll(arena_printf(&r->arena, "0%.*s", STR(value)), NULL, 10);
+
+		r->broker_ms = MIN(minutes, (int64_t)INT32_MAX) * 60 * 1000;
+	}
+	call_fini(&r->call);
+	return rc == E_INTERRUPTED ? rc : 0;
+}
+
 /* 0, E_AGAIN or E_KAFKA. */
-static int retention_result(const struct offset_commit_response *response)
+static int retention_result(struct retention *r, const struct offset_commit_response *response)
 {
 	for (int32_t i = 0; i < response->topics_count; i++) {
 		for (int32_t j = 0; j < response->topics[i].partitions_count; j++) {
 			int code = response->topics[i].partitions[j].error_code;
 
+			r->kafka_error = code;
 			if (code)
 				return kafka_error_is_retriable(code) ? E_AGAIN : E_KAFKA;
 		}
@@ -202,7 +238,7 @@ static int retention_send(struct retention *r, const struct position *offsets, s
 
 	request->generation_id_or_member_epoch = r->generation;
 	request->member_id = str_dup(&r->arena, str_of(k->member.id));
-	request->retention_time_ms = k->retention_ms;
+	request->retention_time_ms = k->retention->time_ms;
 	r->call = (struct call){.api_key = API_OFFSET_COMMIT,
 				.version_min = COMMIT_VERSION,
 				.version_max = COMMIT_VERSION,
@@ -212,12 +248,13 @@ static int retention_send(struct retention *r, const struct position *offsets, s
 	int rc = retention_call(r);
 
 	if (rc == 0)
-		rc = retention_result(r->call.response);
+		rc = retention_result(r, r->call.response);
 	call_fini(&r->call);
 	return rc;
 }
 
-/* Repeats the wanted offsets that are stable. E_AGAIN: another attempt may repeat more. */
+/* Repeats the wanted offsets that are stable. E_AGAIN: another attempt may repeat more.
+ * E_CLOSED without retention_owns_partitions(). */
 static int retention_attempt(struct retention *r)
 {
 	const struct consumer *k = r->consumer;
@@ -226,8 +263,12 @@ static int retention_attempt(struct retention *r)
 	bool has_unstable = false;
 	int rc = retention_fetch(r, &offsets, &fetched_count);
 
-	if (rc < 0 || !retention_owns_partitions(r))
+	if (rc == 0 && k->retention->is_minimum && r->broker_ms < 0)
+		rc = retention_probe_broker(r);
+	if (rc < 0 || r->broker_ms > k->retention->time_ms)
 		return rc;
+	if (!retention_owns_partitions(r))
+		return E_CLOSED;
 	if (client_coordinator(k->client, TARGET_GROUP, k->member.group) != r->coordinator_id)
 		return E_AGAIN;
 
@@ -268,17 +309,32 @@ static int retention_repeat(struct retention *r, const struct position *wanted, 
 	}
 }
 
+static enum retention_outcome retention_failure(const struct retention *r, int rc)
+{
+	if (r->consumer->member.generation < 0 || r->kafka_error == KERR_UNKNOWN_MEMBER_ID)
+		return RETENTION_EVICTED;
+	if (!retention_owns_partitions(r) || r->kafka_error == KERR_REBALANCE_IN_PROGRESS ||
+	    r->kafka_error == KERR_ILLEGAL_GENERATION)
+		return RETENTION_REBALANCING;
+	return rc == E_KAFKA || rc == E_UNSUPPORTED ? RETENTION_REFUSED : RETENTION_UNCONFIRMED;
+}
+
 void retention_commit(struct consumer *k)
 {
 	struct retention r = {.consumer = k,
 			      .generation = k->member.generation,
-			      .lost_count = k->member.lost_count};
+			      .lost_count = k->member.lost_count,
+			      .broker_ms = -1};
 	const size_t count = k->parts.count;
 	int rc = 0;
 
 	assert(k->phase == CONSUMER_CLOSING);
-	if (k->retention_ms == 0 || !retention_owns_partitions(&r))
+	if (!k->retention || k->retention->time_ms == 0 || !k->member.was_assigned)
 		return;
+	if (!retention_owns_partitions(&r)) {
+		k->retention->outcome = retention_failure(&r, E_CLOSED);
+		return;
+	}
 	/* The retry of an automatic commit would replace the retention time. */
 	commit_cancel(k);
 	arena_init(&r.arena);
@@ -291,6 +347,7 @@ void retention_commit(struct consumer *k)
 		all[i].topic = str_dup(&r.arena, all[i].topic);
 	for (size_t i = 0; rc == 0 && i < count; i += COMMIT_OFFSETS_MAX)
 		rc = retention_repeat(&r, all + i, MIN(count - i, (size_t)COMMIT_OFFSETS_MAX));
+	k->retention->outcome = rc < 0 ? retention_failure(&r, rc) : RETENTION_OK;
 	if (rc < 0)
 		say_debug("retaining offsets of group %.*s: %s", STR(k->member.group),
 			  err_text(rc));

@@ -11,10 +11,25 @@
 
 #include "client/consumer/consumer.h"
 
-/* Has consumer_close() repeat the committed offsets of the assigned partitions with this retention
- * time; 0: it does not. By then, no transaction of the caller may be open or in doubt.
- * Only a classic member does so, and a failure is no error: the broker's expiry applies. */
-void consumer_set_retention(struct consumer *k, int64_t retention_ms);
+/* With any but the first, the broker's expiry may apply. */
+enum retention_outcome {
+	RETENTION_OK,          /* committed, or not needed */
+	RETENTION_REFUSED,     /* or the broker lacks the API versions */
+	RETENTION_REBALANCING, /* the partitions were being reassigned */
+	RETENTION_EVICTED,     /* the member was no longer in the group */
+	RETENTION_UNCONFIRMED, /* timed out, disconnected or interrupted */
+};
+
+struct offset_retention {
+	int64_t time_ms; /* 0: the broker's */
+	bool is_minimum; /* a longer offsets.retention.minutes applies instead, if it can be read */
+	enum retention_outcome outcome; /* of the last consumer that had partitions */
+};
+
+/* Has consumer_close() repeat the committed offsets of the assigned partitions with this retention,
+ * which is borrowed until then. By then, no transaction of the caller may be open or in doubt.
+ * Only a classic member does so, and a failure is no error. */
+void consumer_set_retention(struct consumer *k, struct offset_retention *retention);
 
 /* The metadata without its tag, if it has one. Borrows from it. */
 struct str retention_strip(struct str metadata);

@@ -564,7 +564,8 @@ static void *mock_modern(struct mock *m, struct arena *a,
 	return r;
 }
 
-static void *mock_commit(struct mock *m, struct arena *a, const struct offset_commit_request *q)
+static void *mock_commit(struct mock *m, struct arena *a, const struct offset_commit_request *q,
+			 int error)
 {
 	struct offset_commit_response *r = WIRE_NEW(a, offset_commit_response);
 
@@ -579,7 +580,9 @@ static void *mock_commit(struct mock *m, struct arena *a, const struct offset_co
 		const struct offset_commit_request_partition *p = &q->topics[0].partitions[i];
 
 		r->topics[0].partitions[i].partition_index = p->partition_index;
-		if (q->generation_id_or_member_epoch != m->generation)
+		if (error)
+			r->topics[0].partitions[i].error_code = (int16_t)error;
+		else if (q->generation_id_or_member_epoch != m->generation)
 			r->topics[0].partitions[i].error_code = KERR_ILLEGAL_GENERATION;
 		else if (!q->topics[0].name.len && !uuid_eq(q->topics[0].topic_id, mock_topic_id))
 			r->topics[0].partitions[i].error_code = KERR_UNKNOWN_TOPIC_ID;
@@ -756,7 +759,7 @@ static void *mock_body(struct mock *m, struct mock_conn *mc, struct arena *a, co
 		hb->error_code = (int16_t)error;
 		return hb;
 	case API_OFFSET_COMMIT:
-		return mock_commit(m, a, body);
+		return mock_commit(m, a, body, error);
 	case API_OFFSET_FETCH:
 		return mock_committed(m, a, error);
 	case API_CONSUMER_GROUP_HEARTBEAT:

@@ -19,6 +19,7 @@ struct fixture {
 	struct client_config *cfg;
 	struct client *c;
 	struct consumer *k;
+	struct offset_retention retention;
 };
 
 static bool has_position(void *ctx)
@@ -36,16 +37,18 @@ static void setup(struct fixture *f, const char *config)
 	f->m.committed[0] = 0;
 	f->c = mock_client(&f->m, CLIENT_CONSUMER, config, &f->cfg);
 	assert_int_equal(consumer_new(&f->k, f->c, NULL, NULL), 0);
-	consumer_set_retention(f->k, 1000);
+	f->retention.time_ms = 1000;
+	consumer_set_retention(f->k, &f->retention);
 	assert_int_equal(consumer_subscribe(f->k, &topic, 1, NULL), 0);
 	assert_int_equal(client_wait(f->c, has_position, f->k, WAIT_MS), 0);
 }
 
-static void close_expecting(struct fixture *f, int commit_count)
+static void close_expecting(struct fixture *f, int commit_count, enum retention_outcome outcome)
 {
 	assert_int_equal(consumer_close(f->k, NULL), 0);
 	assert_int_equal(f->m.asked[API_OFFSET_COMMIT], commit_count);
 	assert_int_equal(f->m.committed[0], 0);
+	assert_int_equal(f->retention.outcome, outcome);
 	consumer_free(f->k);
 	client_free(f->c);
 	client_config_free(f->cfg);
@@ -58,7 +61,7 @@ static void the_committed_offset_is_repeated_instead_of_the_position(void **stat
 
 	setup(&f, CONFIG);
 	assert_int_equal(consumer_seek(f.k, STR_LIT("t"), 0, 7), 0);
-	close_expecting(&f, 1);
+	close_expecting(&f, 1, RETENTION_OK);
 }
 
 static void a_pending_transaction_is_awaited(void **state UNUSED)
@@ -68,7 +71,7 @@ static void a_pending_transaction_is_awaited(void **state UNUSED)
 	setup(&f, CONFIG);
 	f.m.scripts[API_OFFSET_FETCH] = (struct mock_script){
 		.wrong = MOCK_ERROR, .code = KERR_UNSTABLE_OFFSET_COMMIT, .count = 2};
-	close_expecting(&f, 1);
+	close_expecting(&f, 1, RETENTION_OK);
 	assert_int_equal(f.m.scripts[API_OFFSET_FETCH].count, 0);
 }
 
@@ -78,7 +81,38 @@ static void it_is_not_retried_after_a_rebalance(void **state UNUSED)
 
 	setup(&f, CONFIG);
 	f.m.generation++;
-	close_expecting(&f, 1);
+	close_expecting(&f, 1, RETENTION_REBALANCING);
+}
+
+static void a_failed_commit_has_its_cause_as_the_outcome(void **state UNUSED)
+{
+	static const struct {
+		struct mock_script script;
+		enum retention_outcome outcome;
+	} cases[] = {
+		{{.wrong = MOCK_SILENT}, RETENTION_UNCONFIRMED},
+		{{.wrong = MOCK_ERROR, .code = KERR_UNKNOWN_MEMBER_ID}, RETENTION_EVICTED},
+		{{.wrong = MOCK_ERROR, .code = KERR_UNSUPPORTED_VERSION}, RETENTION_REFUSED},
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct fixture f = {0};
+
+		setup(&f, CONFIG);
+		f.m.scripts[API_OFFSET_COMMIT] = cases[i].script;
+		f.m.scripts[API_OFFSET_COMMIT].count = 1;
+		close_expecting(&f, 1, cases[i].outcome);
+	}
+}
+
+static void an_unanswered_config_probe_does_not_prevent_it(void **state UNUSED)
+{
+	struct fixture f = {.retention.is_minimum = true};
+
+	setup(&f, CONFIG);
+	f.m.scripts[API_DESCRIBE_CONFIGS] = (struct mock_script){.wrong = MOCK_SILENT, .count = 1};
+	close_expecting(&f, 1, RETENTION_OK);
+	assert_int_equal(f.m.scripts[API_DESCRIBE_CONFIGS].count, 0);
 }
 
 static bool is_syncing(void *ctx)
@@ -97,7 +131,7 @@ static void a_cooperative_member_sends_none_during_a_rebalance(void **state UNUS
 	f.m.scripts[API_SYNC_GROUP] = (struct mock_script){.wrong = MOCK_SILENT, .count = 1};
 	assert_int_equal(client_wait(f.c, is_syncing, f.k, WAIT_MS), 0);
 	assert_true(has_position(f.k));
-	close_expecting(&f, 0);
+	close_expecting(&f, 0, RETENTION_REBALANCING);
 }
 
 static void a_member_of_the_consumer_protocol_sends_none(void **state UNUSED)
@@ -105,7 +139,7 @@ static void a_member_of_the_consumer_protocol_sends_none(void **state UNUSED)
 	struct fixture f = {0};
 
 	setup(&f, "group.id=g enable.auto.commit=false group.protocol=consumer");
-	close_expecting(&f, 0);
+	close_expecting(&f, 0, RETENTION_OK);
 }
 
 #define TAG "retained=5,3,AQAAAAAAAAAAAAAAAAAAAA,here "
@@ -147,6 +181,8 @@ int main(void)
 		cmocka_unit_test(the_committed_offset_is_repeated_instead_of_the_position),
 		cmocka_unit_test(a_pending_transaction_is_awaited),
 		cmocka_unit_test(it_is_not_retried_after_a_rebalance),
+		cmocka_unit_test(a_failed_commit_has_its_cause_as_the_outcome),
+		cmocka_unit_test(an_unanswered_config_probe_does_not_prevent_it),
 		cmocka_unit_test(a_cooperative_member_sends_none_during_a_rebalance),
 		cmocka_unit_test(a_member_of_the_consumer_protocol_sends_none),
 		cmocka_unit_test(a_tag_applies_only_to_its_offset_cluster_and_topic),
