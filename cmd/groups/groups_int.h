@@ -200,10 +200,11 @@ struct problem {
 /* Words the problem for the called name. Either sets `err` and returns its code, or prints the
  * problem and returns 0: the caller then continues as far as it can. */
 int groups_report(const struct groups *g, struct problem problem, struct err *err);
-/* Warns of the partitions that the sorted `items` lack, although they have others of that topic. */
-void groups_warn_omitted(const struct groups *g, struct str group,
-			 const struct metadata_index *topics, const struct position *items,
-			 size_t count);
+/* Reports the partitions that a change's sorted offsets lack, although it has others of that topic:
+ * in a note if they are empty, else in a warning. 0 or E_INTERRUPTED. */
+MUST_USE int groups_report_omitted(const struct groups *g, const struct metadata_index *topics,
+				   const struct group_commit *changes, size_t count,
+				   struct err *err);
 /* The message of `err`, preceded by the group's name unless it begins with that. */
 const char *groups_failure_text(struct arena *a, struct str group, const struct err *err);
 /* The warning of PROBLEM_OFFSET_CLAMPED. */

@@ -75,6 +75,7 @@ struct reset_row {
 	int64_t old_offset; /* OFFSET_NONE: no commit; OFFSET_UNKNOWN */
 	/* Of a share group: the records from `old_offset` on whose delivery is complete. */
 	int64_t completed_count;
+	int64_t end_offset; /* valid if there are such records */
 };
 
 /* Sorted by group, topic, partition. */

@@ -2,6 +2,8 @@
 #include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
 
+#include "base/mem.h"
+#include "client/admin/admin.h"
 #include "cluster/tally.h"
 
 #include <inttypes.h>
@@ -80,25 +82,91 @@ const char *groups_failure_text(struct arena *a, struct str group, const struct 
 	return arena_printf(a, "%s: %s", name, text);
 }
 
-void groups_warn_omitted(const struct groups *g, struct str group,
-			 const struct metadata_index *topics, const struct position *items,
-			 size_t count)
-{
-	struct tally omitted = {0};
+struct omitted {
+	struct position *items;
+	size_t count, cap;
+};
 
-	for (size_t i = 0; i < count; i++) {
-		if (i > 0 && str_eq(items[i - 1].topic, items[i].topic))
+static void omitted_add(struct omitted *o, const struct metadata_index *topics,
+			const struct group_commit *c)
+{
+	for (size_t i = 0; i < c->count; i++) {
+		if (i > 0 && str_eq(c->offsets[i - 1].topic, c->offsets[i].topic))
 			continue;
 
-		struct position p = {.topic = items[i].topic};
+		struct position p = {.topic = c->offsets[i].topic, .leader_epoch = -1};
 
-		for (; metadata_index_partition(topics, p.topic, p.partition); p.partition++)
-			if (!bsearch(&p, items, count, sizeof(p), topic_partition_order))
-				tally_add(&omitted, g->arena, "%.*s-%d", STR(p.topic), p.partition);
+		for (; metadata_index_partition(topics, p.topic, p.partition); p.partition++) {
+			if (bsearch(&p, c->offsets, c->count, sizeof(p), topic_partition_order))
+				continue;
+			o->items = grow_array(o->items, o->count, &o->cap, sizeof(p));
+			o->items[o->count++] = p;
+		}
 	}
-	if (omitted.count > 0)
+}
+
+/* Keeps the partitions that are known to be empty, sorted. 0 or E_INTERRUPTED. */
+static int omitted_keep_empty(const struct groups *g, struct omitted *o, struct err *err)
+{
+	size_t count = positions_sort_unique(o->items, o->count);
+	struct position *starts = admin_log_bounds(g->arena, o->items, count);
+	const struct position *ends = starts + count;
+	struct admin_batch batch;
+	struct err ignored = {0};
+	int rc;
+
+	admin_batch_init(&batch, g->client, true);
+	rc = admin_batch_offsets(&batch, starts, 2 * count, false, NULL, &ignored);
+	admin_batch_fini(&batch);
+	o->count = 0;
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		if (!starts[i].error && !ends[i].error && starts[i].offset == ends[i].offset)
+			o->items[o->count++] = starts[i];
+	return rc == E_INTERRUPTED ? err_set(err, rc, "%s", err_text(rc)) : 0;
+}
+
+static void omitted_report(const struct groups *g, const struct metadata_index *topics,
+			   const struct group_commit *c, const struct omitted *empty)
+{
+	const char *hint = groups_given(g->run, "shift-by") ? "" : " (--topic includes them)";
+	struct tally noted = {0}, warned = {0};
+	struct omitted o = {0};
+
+	omitted_add(&o, topics, c);
+	for (size_t i = 0; i < o.count; i++) {
+		const struct position *p = &o.items[i];
+		bool is_empty =
+			bsearch(p, empty->items, empty->count, sizeof(*p), topic_partition_order);
+
+		tally_add(is_empty ? &noted : &warned, g->arena, "%.*s-%d", STR(p->topic),
+			  p->partition);
+	}
+	free(o.items);
+	if (warned.count > 0)
 		output_warn(g->run,
 			    "group %.*s: leaving out partitions without a committed offset: %s%s",
-			    STR(group), tally_text(&omitted, g->arena),
-			    groups_given(g->run, "shift-by") ? "" : " (--topic includes them)");
+			    STR(c->group), tally_text(&warned, g->arena), hint);
+	if (noted.count > 0)
+		output_note(
+			g->run,
+			"group %.*s: leaving out empty partitions without a committed offset: %s",
+			STR(c->group), tally_text(&noted, g->arena));
+}
+
+int groups_report_omitted(const struct groups *g, const struct metadata_index *topics,
+			  const struct group_commit *changes, size_t count, struct err *err)
+{
+	struct omitted all = {0};
+
+	for (size_t i = 0; i < count; i++)
+		omitted_add(&all, topics, &changes[i]);
+	if (!all.items)
+		return 0;
+
+	int rc = omitted_keep_empty(g, &all, err);
+
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		omitted_report(g, topics, &changes[i], &all);
+	free(all.items);
+	return rc;
 }

@@ -707,13 +707,10 @@ static int reset_compute(struct groups *g, struct reset_plan *plan, struct err *
 	return rc;
 }
 
-/* A coordinator may refuse only some offsets of a group, which then have an `error`. The group
- * stays in the plan with the others, but keeps its internal topics. */
-static int reset_commit(struct groups *g, struct reset_plan *plan, struct err *err)
+static struct group_commit *reset_changes(const struct groups *g, const struct reset_plan *plan)
 {
 	size_t count = plan->group_count;
 	struct group_commit *commits = arena_array(g->arena, count + 1, sizeof(*commits));
-	int rc;
 
 	for (size_t i = 0; i < count; i++) {
 		const struct reset_group *group = &plan->groups[i];
@@ -723,6 +720,17 @@ static int reset_commit(struct groups *g, struct reset_plan *plan, struct err *e
 						   .offsets = group->items,
 						   .count = group->count};
 	}
+	return commits;
+}
+
+/* A coordinator may refuse only some offsets of a group, which then have an `error`. The group
+ * stays in the plan with the others, but keeps its internal topics. */
+static int reset_commit(struct groups *g, struct reset_plan *plan, struct err *err)
+{
+	size_t count = plan->group_count;
+	struct group_commit *commits = reset_changes(g, plan);
+	int rc;
+
 	plan->group_count = 0;
 	groups_undo_save(g, commits, count);
 	rc = admin_groups_commit(g->client, commits, count, err);
@@ -774,9 +782,10 @@ static int reset_delete_topics(struct groups *g, const struct reset_plan *plan, 
 }
 
 /* Reports the effects that the new offsets do not show. */
-static void reset_advise(const struct groups *g, const struct reset_plan *plan)
+static int reset_advise(const struct groups *g, const struct reset_plan *plan, struct err *err)
 {
-	bool moves_all = !plan->named && !g->args->from_file && !g->args->to_current;
+	const struct group_commit *changes = reset_changes(g, plan);
+	bool only_saves = g->args->to_current && g->args->export && !g->args->execute;
 
 	for (size_t i = 0; i < plan->group_count; i++) {
 		const struct reset_group *group = &plan->groups[i];
@@ -786,10 +795,12 @@ static void reset_advise(const struct groups *g, const struct reset_plan *plan)
 		if (is_new && group->count > 0 && risks_notes_creation(g->run))
 			output_note(g->run, "group %.*s does not exist: the reset creates it",
 				    STR(view->id));
-		if (moves_all)
-			groups_warn_omitted(g, view->id, &plan->topics, group->items, group->count);
-		groups_undo_warn_redelivery(g, view->id, group->items, group->count);
+		if (view->type == GROUP_SHARE && !only_saves)
+			groups_undo_report_redelivery(g, &changes[i]);
 	}
+	if (plan->named || g->args->from_file || g->args->to_current)
+		return 0;
+	return groups_report_omitted(g, &plan->topics, changes, plan->group_count, err);
 }
 
 /* Apache's tools still reset the groups before the one that ends the plan. A later stage sees only
@@ -805,8 +816,8 @@ static int reset_run(struct groups *g, const struct group_view *views, size_t co
 		return err->code;
 	if (plan->group_count > 0 && groups_undo_read(g, views, count, !g->args->execute, err) < 0)
 		return err->code;
-	if (!g->policy.omits_advice)
-		reset_advise(g, plan);
+	if (!g->policy.omits_advice && reset_advise(g, plan, err) < 0)
+		return err->code;
 	if (g->args->execute)
 		has_failed |= reset_commit(g, plan, err) < 0;
 	has_failed |= reset_delete_topics(g, plan, err) < 0;

@@ -120,6 +120,7 @@ struct reset_row groups_undo_row(const struct groups *g, struct str group, const
 	} else if (old && old->offset >= 0) {
 		row.old_offset = old->offset;
 		row.completed_count = old_completed_count(g, view, old);
+		row.end_offset = old_end_offset(g, old);
 	}
 	return row;
 }
@@ -349,18 +350,33 @@ void groups_undo_record(struct groups *g, const struct group_commit *changes, si
 
 /* ---- Printing -------------------------------------------------------------------------------- */
 
-void groups_undo_warn_redelivery(const struct groups *g, struct str group,
-				 const struct position *items, size_t count)
+/* The most completed records from both the old and the new offset on. Brokers do not report which
+ * records are complete. */
+static int64_t row_redelivered_max(const struct reset_row *r)
+{
+	return r->offset < r->end_offset ? MIN(r->completed_count, r->end_offset - r->offset) : 0;
+}
+
+/* The most pending records that a share group skips by moving in among completed ones; else 0. */
+static int64_t row_skipped_max(const struct reset_row *r)
+{
+	if (r->offset <= r->old_offset || row_redelivered_max(r) == 0)
+		return 0;
+
+	int64_t lag = r->end_offset - r->old_offset - r->completed_count;
+
+	return MIN(lag, r->offset - r->old_offset);
+}
+
+void groups_undo_report_redelivery(const struct groups *g, const struct group_commit *c)
 {
 	uint64_t completed = 0, rewound = 0;
 
-	for (const struct position *p = items; p < items + count; p++) {
-		const struct reset_row row = groups_undo_row(g, group, p);
-		int64_t end_offset = old_end_offset(g, p);
+	for (size_t i = 0; i < c->count; i++) {
+		const struct position *p = &c->offsets[i];
+		const struct reset_row row = groups_undo_row(g, c->group, p);
 
-		/* Brokers do not report which records are complete, so this is an upper bound. */
-		if (p->offset < end_offset)
-			completed += (uint64_t)MIN(row.completed_count, end_offset - p->offset);
+		completed += (uint64_t)row_redelivered_max(&row);
 		if (p->offset < row.old_offset)
 			rewound += (uint64_t)(row.old_offset - p->offset);
 	}
@@ -368,7 +384,12 @@ void groups_undo_warn_redelivery(const struct groups *g, struct str group,
 		output_warn(g->run,
 			    "share group %.*s: the reset discards its delivery state, so up to "
 			    "%" PRIu64 " acknowledged record%s will be delivered again",
-			    STR(group), completed + rewound, completed + rewound == 1 ? "" : "s");
+			    STR(c->group), completed + rewound,
+			    completed + rewound == 1 ? "" : "s");
+	else if (rewound > 0)
+		output_note(g->run,
+			    "share group %.*s: up to %" PRIu64 " record%s will be delivered again",
+			    STR(c->group), rewound, rewound == 1 ? "" : "s");
 }
 
 static const char *offset_text(struct grid *t, int64_t offset)
@@ -384,6 +405,7 @@ void groups_undo_print_rows(struct arena *a, const struct reset_row *rows, size_
 					     ">OLD-OFFSET", ">NEW-OFFSET", "CHANGE"};
 	uint64_t skipped = 0, repeated = 0;
 	size_t moved_count = 0;
+	const char *bound = "";
 	struct grid t;
 
 	grid_init(&t, a, titles, ARRAY_LEN(titles));
@@ -397,6 +419,12 @@ void groups_undo_print_rows(struct arena *a, const struct reset_row *rows, size_
 			change = "unknown";
 		} else if (r->old_offset == OFFSET_NONE) {
 			change = "new";
+		} else if (row_skipped_max(r) > 0) {
+			change = arena_printf(a, "up to %" PRId64 " skipped", row_skipped_max(r));
+			skipped += (uint64_t)row_skipped_max(r);
+			repeated += (uint64_t)row_redelivered_max(r);
+			bound = "up to ";
+			moved_count++;
 		} else if (r->offset > progress) {
 			change = arena_printf(a, "%" PRId64 " skipped", r->offset - progress);
 			skipped += (uint64_t)(r->offset - progress);
@@ -412,8 +440,8 @@ void groups_undo_print_rows(struct arena *a, const struct reset_row *rows, size_
 	}
 	grid_print(&t);
 	if (moved_count > 1)
-		output_say("Total: %" PRIu64 " skipped, %" PRIu64 " repeated.\n", skipped,
-			   repeated);
+		output_say("Total: %s%" PRIu64 " skipped, %s%" PRIu64 " repeated.\n", bound,
+			   skipped, bound, repeated);
 }
 
 void groups_undo_print_deleted(const struct groups *g, const struct group_commit *changes,

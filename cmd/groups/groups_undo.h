@@ -33,10 +33,9 @@ bool groups_undo_is_noop(const struct groups *g, const struct group_commit *chan
 void groups_undo_save(struct groups *g, const struct group_commit *changes, size_t count);
 void groups_undo_record(struct groups *g, const struct group_commit *changes, size_t count);
 
-/* Warns if these new offsets make a share group receive completed records again, other than
- * by moving its start offsets back. */
-void groups_undo_warn_redelivery(const struct groups *g, struct str group,
-				 const struct position *items, size_t count);
+/* Reports the completed records that a share group will receive again: in a note if the change only
+ * moves its start offsets back, else in a warning. */
+void groups_undo_report_redelivery(const struct groups *g, const struct group_commit *c);
 /* The table of old and new offsets. */
 void groups_undo_print_rows(struct arena *a, const struct reset_row *rows, size_t count);
 /* The same for deletions, if the output is for a terminal. */

@@ -119,7 +119,7 @@ Total: 3 skipped, 7 repeated." ] || { show; false; }
 	kavka groups reset "$T" -t "$T:1" --to 4 --execute
 	for mode in --dry-run --execute; do
 		run -0 --separate-stderr kavka groups reset "$T" --to-earliest "$mode" --quiet
-		err_has "without a committed offset: $T-0, $T-2 (--topic includes them)"
+		err_has "without a committed offset: $T-0 (--topic includes them)"
 	done
 	run -0 --separate-stderr kafka-consumer-groups --bootstrap-server "$BROKER" --group "$T" \
 		--reset-offsets --all-topics --to-earliest --execute
@@ -132,6 +132,25 @@ Total: 3 skipped, 7 repeated." ] || { show; false; }
 	done
 }
 
+@test "reset: empty partitions that it leaves out get only a note" {
+	kavka groups reset "$T" -t "$T:1" --to 4 --execute
+	kavka delete-records -t "$T:0" --before 10
+	run -0 --separate-stderr kavka groups reset "$T" --to-earliest --execute
+	err_has "empty partitions without a committed offset: $T-0, $T-2"
+	run -0 --separate-stderr kavka groups reset "$T" --to-earliest --execute --quiet
+	err ""
+}
+
+@test "reset: notes a share group's rewind in a pipe" {
+	local reset=(groups reset "$T" --type share -t "$T:0")
+
+	kavka "${reset[@]}" --to-latest --execute
+	run -0 --separate-stderr kavka "${reset[@]}" --to 4 --execute
+	err "kavka groups: share group $T: up to 6 records will be delivered again"
+	run -0 --separate-stderr kavka "${reset[@]}" --to 5 --execute
+	err ""
+}
+
 @test "reset: counts a share group's acknowledged records beyond its start offset" {
 	local reset=(groups reset "$T" --type share -t "$T:0")
 
@@ -142,6 +161,14 @@ Total: 3 skipped, 7 repeated." ] || { show; false; }
 		--ack-pattern release,accept,accept,accept,accept
 	run -0 --separate-stderr kavka groups reset "$T" --to-offset 7 --dry-run --quiet
 	err_has "up to 3 acknowledged records will be delivered again"
+	run -0 --separate-stderr kavka "${reset[@]}" --to-current --export --dry-run
+	err ""
+	run -0 --separate-stderr kavka "${reset[@]}" --to-current --dry-run
+	err_has "up to 8 acknowledged records"
+	typed "${reset[@]}" --to 1 --dry-run
+	squeezed "$T 0 0 1 up to 1 skipped"
+	typed "${reset[@]}" --to 8 --dry-run
+	squeezed "$T 0 0 8 up to 2 skipped"
 	typed "${reset[@]}" --to-latest --dry-run
 	squeezed "$T 0 0 10 2 skipped"
 	[[ $output != *warning* ]]

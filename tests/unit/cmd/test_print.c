@@ -203,7 +203,8 @@ static void test_streams_group(void **state)
 					    .target_task_count = 1};
 	const struct group_partition rows[] = {
 		{STR_LIT("foo"), 0, 5, .end = 7, .lag = 2, .leader_epoch = -1, .owner = &member}};
-	const struct reset_row reset[] = {{STR_LIT("g1"), STR_LIT("foo"), 0, 3, OFFSET_NONE, 0}};
+	const struct reset_row reset[] = {
+		{STR_LIT("g1"), STR_LIT("foo"), 0, 3, .old_offset = OFFSET_NONE}};
 	struct group_view g = {.id = STR_LIT("g1"),
 			       .type = GROUP_STREAMS,
 			       .state = STR_LIT("Stable"),
@@ -290,7 +291,8 @@ static void test_group_list(void **state)
 
 static void test_reset(void **state)
 {
-	const struct reset_row rows[] = {{STR_LIT("g1"), STR_LIT("foo"), 0, 3, OFFSET_NONE, 0}};
+	const struct reset_row rows[] = {
+		{STR_LIT("g1"), STR_LIT("foo"), 0, 3, .old_offset = OFFSET_NONE}};
 	struct arena a;
 
 	(void)state;
