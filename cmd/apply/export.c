@@ -113,7 +113,7 @@ static int export_report(struct run *run, const struct export_args *args, const 
 	bool is_outage = spec->may_be_stale && lacks_brokers;
 	bool is_matched = selection_check(&args->selection, run, spec, false);
 
-	if (is_outage || !output_is_quiet())
+	if (is_outage || spec->denied_count > 0 || !output_is_quiet())
 		spec_print_messages(run->name, &spec->notes);
 	if (spec->may_be_stale)
 		print_error("%s: the controller does not respond: recent changes may be missing, "

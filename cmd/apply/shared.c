@@ -56,7 +56,9 @@ bool selection_check(const struct spec_selection_args *args, struct run *run,
 	for (size_t i = 0; i < selection.unmatched_count; i++) {
 		struct json_out j = {0};
 
-		print_error("%s: no topic matches '%s'\n", run->name, selection.unmatched[i]);
+		if (!filter_matches_any(selection.unmatched[i], spec->denied, spec->denied_count))
+			print_error("%s: no topic matches '%s'\n", run->name,
+				    selection.unmatched[i]);
 		if (!has_json)
 			continue;
 		json_out_open(&j, NULL, '{');

@@ -215,7 +215,7 @@ static int backup_read_spec(struct backup *b, struct err *err)
 	/* `kavka apply --prune` of the stored definition must not delete the omitted topics. */
 	if (!b->may_miss_topics && (job->topics.excluded || job->dropped.count > 0))
 		b->spec.scopes[0].sections &= ~(unsigned)SPEC_TOPICS;
-	if (b->may_miss_topics || !output_is_quiet())
+	if (b->may_miss_topics || b->spec.denied_count > 0 || !output_is_quiet())
 		spec_print_messages(job->run->name, &b->spec.notes);
 	if (job->topics.included && b->spec.topic_count == 0)
 		return err_set(err, E_NOT_FOUND, "no topic matches '%s'", job->args->topic);
@@ -385,7 +385,7 @@ static void backup_report_problems(struct backup *b)
 	struct transfer_topic *const *topics;
 	size_t count = transfer_topics(b->job.transfer, &topics);
 
-	report_unmatched(&b->job);
+	report_unmatched(&b->job, b->spec.denied, b->spec.denied_count);
 	report_outcomes(&b->job);
 	for (size_t i = 0; i < count; i++) {
 		if (topics[i]->failure && !topics[i]->owner)

@@ -104,7 +104,7 @@ void report_topics(const struct backup_job *job, const struct report_row *rows, 
 /* The JSON of a topic that has no row. */
 void report_failure(const struct backup_job *job, struct str name, const struct err *why);
 /* Warns of the items of --topic that match nothing. */
-void report_unmatched(struct backup_job *job);
+void report_unmatched(struct backup_job *job, const struct str *denied, size_t denied_count);
 /* Warns of the transfer's topics that have failed or are held back by a transaction. */
 void report_outcomes(struct backup_job *job);
 void report_expired(const struct backup_job *job, const struct backup_topic *t,

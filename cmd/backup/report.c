@@ -114,12 +114,15 @@ void report_failure(const struct backup_job *job, struct str name, const struct 
 	print_byte('\n');
 }
 
-void report_unmatched(struct backup_job *job)
+void report_unmatched(struct backup_job *job, const struct str *denied, size_t denied_count)
 {
 	for (size_t i = 0; i < job->topics.unmatched_count; i++) {
 		struct json_out j = {0};
 
-		job_warn(job, "no topic matches '%s'", job->topics.unmatched[i]);
+		job->is_partial = true;
+		/* A denied name has been reported as such. */
+		if (!filter_matches_any(job->topics.unmatched[i], denied, denied_count))
+			job_warn(job, "no topic matches '%s'", job->topics.unmatched[i]);
 		if (job->format != OUTPUT_JSON)
 			continue;
 		json_out_open(&j, NULL, '{');

@@ -648,7 +648,7 @@ static int restore_store(struct restore *r, struct err *err)
 
 	if (rc < 0)
 		return rc;
-	report_unmatched(job);
+	report_unmatched(job, NULL, 0);
 	if (r->store.damage.code < 0)
 		print_error("%s: %s; using the other copy of the manifest\n", job->run->name,
 			    err_message(&r->store.damage));

@@ -168,7 +168,7 @@ static int verify_store(struct backup_job *job, const struct store *store, struc
 	damaged_count = verify_metadata(job, store) + verify_segments(job, store, rows, count);
 	if (bucket_check(store->env, err) < 0)
 		return err->code;
-	report_unmatched(job);
+	report_unmatched(job, NULL, 0);
 	verify_note_gaps(job, store, rows, count);
 	report_topics(job, rows, count, true);
 	if (damaged_count > 0)

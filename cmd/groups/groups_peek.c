@@ -86,7 +86,8 @@ static int peeking_select(struct peeking *k, struct group_partition *rows, struc
 	}
 	k->view.partition_count = kept;
 	for (const struct position *p = wanted; p < wanted + count; p++) {
-		if (p->error != KERR_TOPIC_AUTHORIZATION_FAILED)
+		if (p->error != KERR_TOPIC_AUTHORIZATION_FAILED ||
+		    (p > wanted && str_eq(p[-1].topic, p->topic)))
 			continue;
 		if (kept == 0)
 			return kafka_error_at(err, p->error, p->topic, p->partition);

@@ -24,7 +24,11 @@ int checks_visibility(struct migrate *m, struct err *err)
 	rc = spec_read(&spec, m->source.client, &query, err);
 	m->may_miss_topics = rc == 0 && !(spec.scopes[0].sections & SPEC_TOPICS);
 	m->is_visible_only = spec.is_visible_only;
-	if (rc == 0 && !m->may_miss_topics && !output_is_quiet())
+	m->denied = arena_array(&m->run->arena, spec.denied_count + 1, sizeof(*m->denied));
+	m->denied_count = spec.denied_count;
+	for (size_t i = 0; i < spec.denied_count; i++)
+		m->denied[i] = str_dup(&m->run->arena, spec.denied[i]);
+	if (rc == 0 && (spec.denied_count > 0 || (!m->may_miss_topics && !output_is_quiet())))
 		spec_print_messages(m->run->name, &spec.notes);
 	spec_fini(&spec);
 	if (m->may_miss_topics)

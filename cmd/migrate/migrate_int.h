@@ -65,6 +65,8 @@ struct migrate {
 	bool has_protection_failed;
 	bool may_miss_topics; /* the source's ACLs seem to hide some */
 	bool is_visible_only; /* that, or they deny a name in --topic */
+	struct str *denied;   /* those names */
+	size_t denied_count;
 
 	struct topic_findings *findings; /* for each of transfer_topics(); NULL: not known */
 	bool is_renumbered;              /* any of them */

@@ -204,7 +204,9 @@ void report_selection(const struct migrate *m)
 	for (size_t i = 0; i < m->selection.unmatched_count; i++) {
 		struct json_out j = {0};
 
-		print_error("%s: no topic matches '%s'\n", m->run->name, m->selection.unmatched[i]);
+		if (!filter_matches_any(m->selection.unmatched[i], m->denied, m->denied_count))
+			print_error("%s: no topic matches '%s'\n", m->run->name,
+				    m->selection.unmatched[i]);
 		if (m->format != OUTPUT_JSON)
 			continue;
 		json_out_open(&j, NULL, '{');

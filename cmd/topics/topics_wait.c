@@ -6,6 +6,7 @@
 #include "client/admin/admin.h"
 #include "client/admin/admin_await.h"
 #include "client/admin/admin_configs.h"
+#include "client/denials.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -30,14 +31,31 @@ static bool wait_is_over(const struct topics *t, const struct metadata_response_
 	return true;
 }
 
-/* Polls any one broker, which works also if no advertised address can be reached. */
+/* Sets `denial` if the user may not describe one of the topics. Create does not imply Describe. */
+static void wait_find_denial(const struct metadata_response *response, struct err *denial)
+{
+	for (int32_t i = 0; i < response->topics_count && !denial->code; i++) {
+		const struct metadata_response_topic *topic = &response->topics[i];
+
+		if (topic->error_code != KERR_TOPIC_AUTHORIZATION_FAILED)
+			continue;
+		err_set(denial, E_KAFKA, "--wait: not authorized to describe topic '%.*s'",
+			STR(topic->name));
+		denial->kafka_error = topic->error_code;
+	}
+}
+
+/* Polls any one broker, which works also if no advertised address can be reached. A denial does not
+ * end the wait, because a new topic's ACLs may arrive after it. */
 static int wait_for_one(struct topics *t, const struct topic_names *names, int64_t limit_ms,
 			struct err *err)
 {
 	int64_t until = clock_mono_ms() + limit_ms;
+	bool notes_denial = t->args->wait;
 
 	for (;;) {
 		struct metadata_response *response;
+		struct err denial = {0};
 		struct arena round;
 		int32_t open = 0;
 		int rc;
@@ -46,17 +64,31 @@ static int wait_for_one(struct topics *t, const struct topic_names *names, int64
 		rc = admin_metadata(t->client, names->items, names->count, &round, &response, err);
 		for (int32_t i = 0; rc == 0 && i < response->topics_count; i++)
 			open += !wait_is_over(t, &response->topics[i]);
+		if (rc == 0)
+			wait_find_denial(response, &denial);
 		arena_fini(&round);
 		if (rc < 0)
 			return rc;
 		if (open == 0)
 			return 0;
-		if (clock_mono_ms() >= until)
+
+		bool is_expired = clock_mono_ms() >= until;
+
+		if (is_expired && denial.code) {
+			*err = denial;
+			return err->code;
+		}
+		if (is_expired)
 			return err_set(err, E_TIMEOUT,
 				       verb_is(t->run, "delete")
 					       ? "%d topics still exist after %d s"
 					       : "%d topics lack leaders after %d s",
 				       open, (int)(limit_ms / 1000));
+		if (denial.code && notes_denial) {
+			output_note(t->run, "%s; waiting up to %d s for an ACL",
+				    err_message(&denial), (int)(limit_ms / 1000));
+			notes_denial = false;
+		}
 		rc = client_sleep(t->client, WAIT_STEP_MS);
 		if (rc < 0)
 			return err_set(err, rc, "%s", err_text(rc));
@@ -92,8 +124,10 @@ int topics_settle(struct topics *t, const struct topic_names *names, struct err 
 
 		return rc < 0 ? rc : admin_await(t->client, &await, err);
 	}
+	denials_begin_probe();
 	if (wait_has_brokers(t))
 		wait_for_one(t, names, SETTLE_MS, &ignored);
+	denials_end_probe();
 	return 0;
 }
 

@@ -136,6 +136,8 @@ static int read_check_names(struct spec_reader *r, const struct scope *scope, st
 	if (denied.count == 0)
 		return rc;
 	spec->is_visible_only = true;
+	spec->denied = denied.names;
+	spec->denied_count = denied.count;
 	spec_message_add(&spec->notes, &spec->arena, (struct spec_place){0},
 			 "not authorized to describe %s", hidden_text(&denied));
 	return can_continue ? 0 : hidden_refuse(&denied, r->client, err);

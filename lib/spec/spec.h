@@ -120,6 +120,8 @@ struct spec {
 	struct spec_messages notes; /* omissions while reading, with their reasons */
 	bool may_be_stale;          /* the controller did not respond while it was read */
 	bool is_visible_only;       /* a note reports denied or hidden topics */
+	struct str *denied;         /* those of them that were requested by name */
+	size_t denied_count;
 	/* The strimzi.io/cluster label of the resources so far, which must all agree. */
 	struct spec_config strimzi_cluster;
 };

@@ -177,3 +177,33 @@ top_shows()
 	kavka topics delete shop-pay
 	[ "$status" -eq 0 ]
 }
+
+@test "hidden: a denied name is not called unmatched, and is reported with --quiet" {
+	local denial="not authorized to describe topic stock"
+
+	run -7 --separate-stderr bob backup "$BATS_TEST_TMPDIR/saved" -t shop.pay,stock \
+		--exclude groups,acls,quotas --json --quiet
+	err_has "$denial"
+	[[ $stderr != *"no topic matches"* ]]
+	json 'select(.kind == "unmatched").pattern' '"stock"'
+	run -7 bob export 'shop.pay,stock,none.*' --only topics --quiet
+	out_has "$denial"
+	out_has "no topic matches 'none.*'"
+	[[ $output != *"matches 'stock'"* ]]
+	run -0 --separate-stderr bob groups peek billing -t shop.pay -t stock:0,1 --quiet
+	err "kavka groups: warning: $denial"
+}
+
+@test "hidden: create --wait names a missing Describe, and succeeds once it is granted" {
+	local grant=(acls add "$T" --resource-pattern-type prefixed --allow-principal User:alice)
+	local log=$BATS_TEST_TMPDIR/log
+
+	kavka "${grant[@]}" --operation Create
+	wait_for 60 alice topics create "$T" --dry-run
+	run -4 alice topics create "$T-denied" --wait --timeout 10s --quiet
+	out_has "not authorized to describe topic '$T-denied'"
+	alice topics create "$T" --wait 2>"$log" 3>&- &
+	wait_for 60 grep -q "not authorized to describe topic '$T'; waiting" "$log"
+	kavka "${grant[@]}" --operation Describe
+	wait $!
+}

@@ -4,7 +4,7 @@ A row has a command line and the rights that it needs. Its users have no other A
 are denied. The rules:
 
     sufficient  with those rights, the command does its job and reports no denial
-    necessary   without any one of them, or without all, it fails and says that it was denied
+    necessary   without any one of them, or without all, it exits with 4 and says that it was denied
     exact       it then names a missing right or its resource, and no right beyond the row
 """
 
@@ -38,6 +38,7 @@ class Row:
     needs: str
     setup: str = ""
     status: int = 0  # with all rights
+    denied_statuses: tuple = (4,)
 
     @property
     def rights(self):
@@ -85,7 +86,8 @@ ROWS = [
     Row("groups reset --all-groups -t t@ --to-latest --execute", "Read:g@ Read:t@", LISTED),
     Row("groups delete g@", "Delete:g@"),
     Row("groups delete --all-groups", "Delete:g@", LISTED),
-    Row("groups delete-offsets g@ -t t@", "Delete:g@ Read:t@"),
+    # Errors of single partitions have status 1, whatever their cause.
+    Row("groups delete-offsets g@ -t t@", "Delete:g@ Read:t@", denied_statuses=(1, 4)),
     Row("streams-reset g@ --input-topics t@", "Read:g@ Read:t@"),
     Row("configs describe t@", "DescribeConfigs:t@"),
     Row("configs describe --group g@", "DescribeConfigs:g@"),
@@ -174,7 +176,7 @@ def broken_rule(row, missing, status, output):
     denials = " ".join(re.findall(r"(?:: denied:|missing ACLs).*", output))
     if not missing:
         return "sufficient" if status != row.status or denials else None
-    if status == 0 or not (denials or re.search("(?i)authoriz", output)):
+    if status not in row.denied_statuses or not (denials or re.search("(?i)authoriz", output)):
         return "necessary"
     if ":groups" in row.needs:
         denials = re.sub(r"'g(@|-\d+-)(copy)?'", "groups", denials)
