@@ -331,7 +331,7 @@ static void draw_table(struct screen *s, struct view *v, unsigned y, unsigned he
 		draw_row(s, v, &l, first + i, y + 1 + (unsigned)i);
 	if (count == 0)
 		put_text(s, &x, y + 1, STYLE(TONE_DIM), "%s",
-			 view_place(v)->filter[0] ? "no matches" : l.table->empty);
+			 view_place(v)->filter[0] ? "no matches" : rows_empty_text(&v->rows));
 }
 
 /* ---- Below -------------------------------------------------------------------------------- */

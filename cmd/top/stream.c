@@ -45,7 +45,7 @@ static int stream_sample(struct top *t, struct stream *st, struct err *err)
 	rc = stream_read(t, st);
 	/* Without --once, the next sample makes up for a transient failure. */
 	if (rc == 0 && t->args->once && client_unretried_count(t->client) > 0) {
-		st->sampler.slow_at_us = 0; /* the sizes too */
+		st->sampler.slow_at_us = 0; /* the sizes and ages too */
 		rc = client_sleep(t->client, client_backoff_ms(t->client, 1));
 		if (rc == 0)
 			rc = stream_read(t, st);
@@ -77,6 +77,8 @@ static void stream_show(struct top *t, struct stream *st, struct report_options 
 			print_byte('\n');
 		report_text(&st->model, options, &a);
 		arena_fini(&a);
+		if (t->args->once && !model_now(&st->model)->has_all_groups)
+			output_warn(t->run, "groups may be missing: a coordinator is unavailable");
 	}
 	options->events_told = st->model.events.total;
 }

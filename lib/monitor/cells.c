@@ -262,7 +262,10 @@ static void broker_quorum(const struct snapshot *now, const struct top_broker *b
 {
 	bool is_leader = (now->quorum_leader >= 0 ? now->quorum_leader : now->controller) == b->id;
 
-	if (is_leader && b->state == BROKER_UP) {
+	/* With KRaft, the controller in Metadata is a random broker. */
+	if (snapshot_lacks_voters(now)) {
+		out->text = STR_LIT("unknown");
+	} else if (is_leader && b->state == BROKER_UP) {
 		out->text = now->quorum_leader >= 0 ? STR_LIT("leader") : STR_LIT("controller");
 		out->tone = TONE_CYAN;
 	} else if (b->is_voter) {

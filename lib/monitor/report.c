@@ -55,7 +55,7 @@ static void text_table(struct top_model *m, enum top_scope scope, struct str of,
 	if (rows.count > 0)
 		grid_print(&grid);
 	else
-		print_text("%s\n", table->empty);
+		print_text("%s\n", rows_empty_text(&rows));
 	rows_fini(&rows);
 }
 
@@ -164,7 +164,10 @@ static void json_brokers(struct json_out *j, const struct snapshot *now)
 		json_out_str(j, "rack", b->rack);
 		json_out_text(j, "state", states[b->state]);
 		json_out_bool(j, "fenced", b->is_fenced);
-		json_out_bool(j, "voter", b->is_voter);
+		if (snapshot_lacks_voters(now))
+			json_out_null(j, "voter");
+		else
+			json_out_bool(j, "voter", b->is_voter);
 		json_out_int(j, "leaders", b->leader_count);
 		json_out_int(j, "replicas", b->replica_count);
 		json_out_int(j, "inSync", b->in_sync_count);

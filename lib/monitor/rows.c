@@ -141,6 +141,13 @@ void rows_list(struct rows *r, struct top_model *m, enum top_scope scope, struct
 	}
 }
 
+const char *rows_empty_text(const struct rows *r)
+{
+	if (r->scope == SCOPE_GROUPS && !model_now(r->model)->has_all_groups)
+		return "groups unknown";
+	return rows_table(r->scope)->empty;
+}
+
 bool rows_have_column(const struct rows *r, unsigned column)
 {
 	return r->has_tiers || rows_table(r->scope)->columns[column].kind != CELL_TIERED;

@@ -89,6 +89,8 @@ const struct top_table *rows_table(enum top_scope scope);
  * any case; "": all. Internal topics with nothing wrong are left out unless `shows_internal`. */
 void rows_list(struct rows *r, struct top_model *m, enum top_scope scope, struct str of,
 	       const char *filter, bool shows_internal);
+/* What to show if no row is listed. */
+const char *rows_empty_text(const struct rows *r);
 /* Whether the listed rows have this column of their table. */
 bool rows_have_column(const struct rows *r, unsigned column);
 /* Equal rows stay in the order of their names. */

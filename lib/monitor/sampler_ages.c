@@ -368,13 +368,14 @@ static void ages_peek_start(struct sampler *s)
 void sampler_take_ages(struct sampler *s)
 {
 	struct sampler_ages *a = s->ages;
-	bool is_due = !a->started_ms || clock_mono_ms() - a->started_ms >= SAMPLER_SLOW_MS;
+	bool is_first = !s->slow_at_us; /* or a retry of it */
+	bool is_due =
+		is_first || !a->started_ms || clock_mono_ms() - a->started_ms >= SAMPLER_SLOW_MS;
 
 	ages_visit_all(s);
-	if (is_due && !a->is_running && a->candidate_count > 0) {
-		a->is_awaited = a->sample_number == 1;
+	if (is_due && !a->is_running && a->candidate_count > 0)
 		ages_peek_start(s);
-	}
+	a->is_awaited = is_first && a->is_running;
 	if (!a->is_awaited)
 		sampler_finish(s);
 }

@@ -478,6 +478,7 @@ static void groups_settle(struct snapshot *now, const struct snapshot *before)
 	bool has_parts = false;
 
 	groups_carry(now, before);
+	now->has_all_groups = !lacks_groups;
 	now->lag = (struct lag_sum){0};
 	for (int32_t i = 0; i < now->group_count; i++) {
 		struct top_group *g = &now->groups[i];

@@ -185,6 +185,13 @@ struct top_partition *topic_partition(const struct top_topic *t, int32_t index);
 struct top_group_partition *group_partition(const struct top_group *g, struct str topic,
 					    int32_t partition);
 
+/* The cluster may have a metadata quorum, but no sample has described it. */
+static inline bool snapshot_lacks_voters(const struct snapshot *s)
+{
+	return s->quorum_leader < 0 &&
+	       (s->quorum_status == FACT_DENIED || s->quorum_status == FACT_UNREACHABLE);
+}
+
 /* Ignores letter case. */
 bool top_group_has_type(const struct top_group *g, const char *type);
 bool id_is_among(const int32_t *ids, int32_t count, int32_t id);

@@ -19,6 +19,7 @@ class Case:
     needs_kavka: bool = False  # Apache's broker lacks its requests
     is_sampled: bool = False  # it shows a failure, and its next sample is the retry
     unrepeatable: str = ""  # the requests whose lost response may change its report
+    never: str = ""  # matches output that is false, even if the run also reports a failure
     varies: str = ""  # matches the members that differ between undisturbed runs
 
 
@@ -171,7 +172,8 @@ CASES = [
     Case("wait --json --once -g g-@ --caught-up", status=1),
     Case("doctor --json"),
     Case("doctor --json -t b-@ -g g-@"),
-    Case("top --json --once"),
+    Case("top --json --once", never='"id":1,[^}]*"voter":false'),
+    Case("top --once", never="no groups", varies="^out"),
     Case("web /api/live", is_sampled=True),
     Case("""web /api/run '{"command":"groups list"}'""", is_listing=True),
 

@@ -80,7 +80,9 @@ class Outcome:
         return collections.Counter(
             (path, value) for stream in ("out", "err", "effect")
             for path, value in leaves(stream, parse(mask(getattr(self, stream))))
-            if not any(pattern.search(path) for pattern in patterns))
+            if not any(pattern.search(path) for pattern in patterns)
+            # An age varies, but whether it is known does not.
+            or (value is None and path.endswith(".ageMs")))
 
 
 def show(members):
@@ -118,6 +120,8 @@ def judge(case, baseline, disturbance, outcome):
         return f"hangs: {difference}"
     if not 0 <= outcome.status <= STATUS_MAX:
         return f"crashes: {difference}"
+    if case.never and re.search(case.never, outcome.out):
+        return f"takes unknown for absent: {case.never}"
     if has_same_status and not lost and all(path == "err" for path, _ in gained):
         return None
     if disturbance is None:
