@@ -17,11 +17,13 @@ struct delete_call {
 	struct call call;
 	struct delete_topics_request request;
 	struct topic_names names;
+	const struct uuid *ids; /* of `names`; NULL: a lost response is not retried */
 	struct arena *arena;
 	int32_t timeout_ms;
 };
 
-/* Names moved into structs with version 6. */
+/* Names moved into structs with version 6, which also takes ids. A retry uses those, so that it
+ * cannot delete a topic that was created again after the first attempt. */
 static void delete_prepare(struct call *call, int16_t version)
 {
 	struct delete_call *d = CONTAINER_OF(call, struct delete_call, call);
@@ -29,6 +31,7 @@ static void delete_prepare(struct call *call, int16_t version)
 
 	WIRE_INIT(delete_topics_request, r);
 	r->timeout_ms = d->timeout_ms;
+	call->is_repeatable = d->ids && version >= 6;
 	if (version < 6) {
 		r->topic_names = d->names.items;
 		r->topic_names_count = (int32_t)d->names.count;
@@ -36,8 +39,44 @@ static void delete_prepare(struct call *call, int16_t version)
 	}
 	r->topics = WIRE_ARRAY(d->arena, delete_topics_request_delete_topic_state, d->names.count);
 	r->topics_count = (int32_t)d->names.count;
-	for (size_t i = 0; i < d->names.count; i++)
-		r->topics[i].name = d->names.items[i];
+	for (size_t i = 0; i < d->names.count; i++) {
+		if (d->ids && call->was_sent)
+			r->topics[i].topic_id = d->ids[i];
+		else
+			r->topics[i].name = d->names.items[i];
+	}
+}
+
+/* NULL if a topic has no id, as before Kafka 2.8. */
+static const struct uuid *delete_ids(struct topics *t, const struct topic_names *names)
+{
+	struct uuid *ids = arena_array(t->arena, names->count, sizeof(*ids));
+
+	for (size_t i = 0; i < names->count; i++) {
+		const struct metadata_response_topic *topic =
+			metadata_index_topic(&t->metadata, names->items[i]);
+
+		if (!topic || uuid_is_zero(topic->topic_id))
+			return NULL;
+		ids[i] = topic->topic_id;
+	}
+	return ids;
+}
+
+/* The result for an id may lack the name. An unknown id means that the topic is deleted. */
+static void delete_resolve_ids(const struct delete_call *d)
+{
+	const struct delete_topics_response *response = d->call.response;
+
+	for (int32_t i = 0; i < response->responses_count; i++) {
+		struct delete_topics_response_deletable_topic_result *r = &response->responses[i];
+
+		for (size_t n = 0; r->name.len == 0 && n < d->names.count; n++)
+			if (uuid_eq(d->ids[n], r->topic_id))
+				r->name = d->names.items[n];
+		if (r->error_code == KERR_UNKNOWN_TOPIC_ID)
+			r->error_code = KERR_NONE;
+	}
 }
 
 /* A pattern hits what one did not think of: who types it is shown the names and asked. Scripts are
@@ -116,6 +155,8 @@ int topics_delete(void *ctx, struct err *err)
 		rc = delete_ask(t, &d.names, err);
 	if (rc < 0)
 		return rc;
+	if (t->args->if_exists)
+		d.ids = delete_ids(t, &d.names);
 	d.call = (struct call){.target = TO_CONTROLLER,
 			       .api_key = API_DELETE_TOPICS,
 			       .request = &d.request,
@@ -125,6 +166,8 @@ int topics_delete(void *ctx, struct err *err)
 		*err = d.call.err;
 		rc = d.call.rc;
 	}
+	if (rc == 0 && d.ids)
+		delete_resolve_ids(&d);
 	if (rc == 0)
 		rc = delete_take(t, d.call.response, err);
 	call_fini(&d.call);

@@ -31,6 +31,13 @@ has_overrides()
 		jq -r '[.configs[] | .name + "=" + .value] | join(" ")')" = "$2" ]
 }
 
+@test "the retry of delete --if-exists spares a topic that was created again" {
+	run -0 timeout 60 python3 "$BATS_TEST_DIRNAME/recreated_topic.py" "$BROKER" "$T-eu"
+	out_has "Deleted topic $T-eu."
+	run -0 k topics describe "$T-eu"
+	out_has "PartitionCount: 2"
+}
+
 @test "a period in the name of a missing topic is not a wildcard" {
 	k topics delete "$T.eu" --wait
 	run -0 --separate-stderr k topics delete "$T.eu" --if-exists

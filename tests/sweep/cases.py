@@ -85,7 +85,7 @@ CASES = [
     Case("topics delete --json a-@ b-@ --dry-run"),
     *selections("topics delete --json --wait", setup=TOPICS, effect=CONFIGS, is_listing=True,
                 unrepeatable="DeleteTopics"),
-    Case("topics delete a-@ b-@ --if-exists --wait", TOPICS, CONFIGS, unrepeatable="DeleteTopics"),
+    Case("topics delete a-@ b-@ --if-exists --wait", TOPICS, CONFIGS),
     Case("topics purge --json b-@ --dry-run"),
     Case("topics purge --json a-@ b-@", GROUP, COUNTS),
     Case("delete-records --json -t b-@ --before 1", RECORDS, COUNTS),
