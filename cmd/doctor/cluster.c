@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "client/admin/admin_configs.h"
+#include "client/admin/admin_log_dirs.h"
 #include "monitor/damage.h"
 #include "monitor/quorum_faults.h"
 
@@ -371,17 +372,14 @@ static void report_damage(struct doctor *d, const struct damage_replica *r)
 			"damaged on broker %d, which is repairing it", r->broker_id);
 }
 
-static void broker_add_dir(struct doctor_broker *broker,
-			   const struct describe_log_dirs_response_result *dir)
+static void broker_add_dirs(struct doctor_broker *b, const struct describe_log_dirs_response *r)
 {
-	broker->takes_replicas |= !dir->error_code && !dir->is_cordoned;
-	for (int32_t t = 0; t < dir->topics_count; t++)
-		for (int32_t i = 0; i < dir->topics[t].partitions_count; i++) {
-			int64_t bytes = dir->topics[t].partitions[i].partition_size;
-
-			broker->log_bytes += bytes;
-			broker->replica_bytes_max = MAX(broker->replica_bytes_max, bytes);
-		}
+	for (int32_t i = 0; i < r->results_count; i++)
+		b->takes_replicas |= !r->results[i].error_code && !r->results[i].is_cordoned;
+	for (struct replica_iter it = {.response = r}; admin_log_dirs_next(&it);) {
+		b->log_bytes += it.bytes;
+		b->replica_bytes_max = MAX(b->replica_bytes_max, it.bytes);
+	}
 }
 
 static void check_disks(struct doctor *d)
@@ -400,6 +398,7 @@ static void check_disks(struct doctor *d)
 	}
 	for (size_t i = 0; i < count; i++) {
 		const struct describe_log_dirs_response *r = calls[i].response;
+		struct doctor_broker *broker = doctor_broker(d, calls[i].target.node_id);
 		const char *subject = arena_printf(a, "broker %d", calls[i].target.node_id);
 
 		if (calls[i].rc < 0)
@@ -410,13 +409,10 @@ static void check_disks(struct doctor *d)
 				kafka_error_text(r->error_code));
 		else
 			damage_report_add(&damage, calls[i].target.node_id, r);
-		for (int32_t n = 0; calls[i].rc == 0 && n < r->results_count; n++) {
-			struct doctor_broker *broker = doctor_broker(d, calls[i].target.node_id);
-
+		for (int32_t n = 0; calls[i].rc == 0 && n < r->results_count; n++)
 			check_dir(d, calls[i].target.node_id, &r->results[n]);
-			if (broker)
-				broker_add_dir(broker, &r->results[n]);
-		}
+		if (calls[i].rc == 0 && broker)
+			broker_add_dirs(broker, r);
 		call_fini(&calls[i]);
 	}
 	damage_report_sort(&damage);

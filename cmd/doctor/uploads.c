@@ -2,6 +2,7 @@
 #include "cmd/doctor/doctor_int.h"
 
 #include "client/admin/admin_configs.h"
+#include "client/admin/admin_log_dirs.h"
 #include "client/partition_index.h"
 #include "monitor/tiers.h"
 #include "output/size_text.h"
@@ -92,16 +93,14 @@ static int uploads_find_topics(struct uploads *u, struct err *err)
 	return rc;
 }
 
-static void sample_topic(struct uploads *u, unsigned sample, int32_t broker_id,
-			 const struct describe_log_dirs_response_topic *topic)
+static void sample_broker(struct uploads *u, unsigned sample, const struct call *call)
 {
-	for (int32_t i = 0; i < topic->partitions_count; i++) {
-		const struct describe_log_dirs_response_partition *from = &topic->partitions[i];
+	for (struct replica_iter it = {.response = call->response}; admin_log_dirs_next(&it);) {
 		struct watched_partition *p = (struct watched_partition *)partition_index_find(
-			&u->partitions, topic->name, from->partition_index);
+			&u->partitions, it.topic, it.partition);
 
 		if (p)
-			tiers_note(&p->samples[sample], from, p->leader_id == broker_id);
+			tiers_note(&p->samples[sample], &it, p->leader_id == call->target.node_id);
 	}
 }
 
@@ -115,12 +114,8 @@ static void uploads_sample(struct uploads *u, unsigned sample)
 			       &u->d->run->arena, &calls, &count, NULL) < 0)
 		return;
 	for (size_t i = 0; i < count; i++) {
-		const struct describe_log_dirs_response *r = calls[i].response;
-
-		for (int32_t dir = 0; calls[i].rc == 0 && dir < r->results_count; dir++)
-			for (int32_t n = 0; n < r->results[dir].topics_count; n++)
-				sample_topic(u, sample, calls[i].target.node_id,
-					     &r->results[dir].topics[n]);
+		if (calls[i].rc == 0)
+			sample_broker(u, sample, &calls[i]);
 		call_fini(&calls[i]);
 	}
 }

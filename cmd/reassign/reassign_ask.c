@@ -243,19 +243,9 @@ static void dirs_index(struct reassign *r, const struct describe_log_dirs_respon
 		       struct partition_index *current, struct partition_index *future)
 {
 	*current = *future = (struct partition_index){.arena = r->arena};
-	for (int32_t d = 0; d < response->results_count; d++) {
-		const struct describe_log_dirs_response_result *dir = &response->results[d];
-		const char *path = str_dup(r->arena, dir->log_dir).data;
-
-		for (int32_t t = 0; t < dir->topics_count; t++) {
-			const struct describe_log_dirs_response_topic *topic = &dir->topics[t];
-
-			for (int32_t i = 0; i < topic->partitions_count; i++)
-				partition_index_add(
-					topic->partitions[i].is_future_key ? future : current,
-					topic->name, topic->partitions[i].partition_index, path);
-		}
-	}
+	for (struct replica_iter it = {.response = response}; admin_log_dirs_next(&it);)
+		partition_index_add(it.is_future ? future : current, it.topic, it.partition,
+				    str_dup(r->arena, it.log_dir).data);
 	partition_index_sort(current);
 	partition_index_sort(future);
 }

@@ -22,19 +22,18 @@ struct copy {
 ASSERT_TOPIC_PARTITION(struct copy);
 
 static void copies_take(struct copy *copies, size_t count, int32_t broker,
-			const struct describe_log_dirs_response_topic *topic)
+			const struct describe_log_dirs_response *r)
 {
-	for (int32_t i = 0; i < topic->partitions_count; i++) {
-		const struct copy key = {.topic = topic->name,
-					 .partition = topic->partitions[i].partition_index};
+	for (struct replica_iter it = {.response = r}; admin_log_dirs_next(&it);) {
+		const struct copy key = {.topic = it.topic, .partition = it.partition};
 		struct copy *c = bsearch(&key, copies, count, sizeof(key), topic_partition_order);
 
-		if (!c || topic->partitions[i].is_future_key)
+		if (!c || it.is_future)
 			continue;
 		if (broker == c->leader)
-			c->leader_bytes = topic->partitions[i].partition_size;
+			c->leader_bytes = it.bytes;
 		if (ids_contain(c->adding, (struct ids){&broker, 1})) {
-			c->copied_bytes += topic->partitions[i].partition_size;
+			c->copied_bytes += it.bytes;
 			c->reported_count++;
 		}
 	}
@@ -70,18 +69,10 @@ static void copies_read(struct copy *copies, size_t count, struct timed_reader *
 		calls[i].request = request;
 		started[i] = admin_batch_add(&g->batch, calls[i]);
 	}
-	for (size_t i = 0; i < call_count; i++) {
-		if (!timed_reader_await(g, started[i]))
-			continue;
-
-		const struct describe_log_dirs_response *r =
-			fact_response(&state.facts.sizes, started[i]);
-
-		for (int32_t dir = 0; r && dir < r->results_count; dir++)
-			for (int32_t n = 0; n < r->results[dir].topics_count; n++)
-				copies_take(copies, count, calls[i].target.node_id,
-					    &r->results[dir].topics[n]);
-	}
+	for (size_t i = 0; i < call_count; i++)
+		if (timed_reader_await(g, started[i]))
+			copies_take(copies, count, calls[i].target.node_id,
+				    fact_response(&state.facts.sizes, started[i]));
 }
 
 void reassign_add_progress(struct reassign *r,

@@ -403,21 +403,15 @@ static bool sizes_make(void *ctx, size_t index, struct call *call)
 static int sizes_take(void *ctx, size_t index, const struct call *call, struct err *err)
 {
 	struct waiter *w = ctx;
-	const struct describe_log_dirs_response *response = call->response;
+	struct replica_iter it = {.response = call->response};
 	struct partition_index sizes = {.arena = &w->poll_arena};
 
 	(void)index;
 	(void)err;
-	for (int32_t d = 0; call->rc == 0 && d < response->results_count; d++)
-		for (int32_t t = 0; t < response->results[d].topics_count; t++) {
-			const struct describe_log_dirs_response_topic *topic =
-				&response->results[d].topics[t];
-
-			for (int32_t i = 0; i < topic->partitions_count; i++)
-				partition_index_add(&sizes, topic->name,
-						    topic->partitions[i].partition_index,
-						    &topic->partitions[i].partition_size);
-		}
+	while (call->rc == 0 && admin_log_dirs_next(&it))
+		if (!it.is_future)
+			partition_index_add(&sizes, it.topic, it.partition,
+					    arena_memdup(sizes.arena, &it.bytes, sizeof(it.bytes)));
 	partition_index_sort(&sizes);
 	for (size_t i = 0; i < w->active_count; i++) {
 		struct step *step = w->active[i];

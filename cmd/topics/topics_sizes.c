@@ -34,32 +34,24 @@ static void sizes_omit(struct topics *t, int32_t broker, const char *why)
 }
 
 static void sizes_add(struct topics *t, struct topic_sizes *s, int32_t broker,
-		      const struct describe_log_dirs_response_result *dir)
+		      const struct describe_log_dirs_response *r)
 {
-	if (dir->error_code != KERR_NONE)
-		sizes_omit(t, broker, kafka_error_text(dir->error_code));
-	for (int32_t i = 0; i < dir->topics_count; i++) {
-		const struct describe_log_dirs_response_topic *topic = &dir->topics[i];
-		struct str name = str_dup(t->arena, topic->name);
+	for (int32_t i = 0; i < r->results_count; i++)
+		if (r->results[i].error_code != KERR_NONE)
+			sizes_omit(t, broker, kafka_error_text(r->results[i].error_code));
+	for (struct replica_iter it = {.response = r}; admin_log_dirs_next(&it);) {
+		struct topic_size size = {.partition = it.partition, .bytes = it.bytes};
+		const struct metadata_response_partition *p =
+			metadata_index_partition(&t->metadata, it.topic, it.partition);
 
-		for (int32_t p = 0; p < topic->partitions_count; p++) {
-			const struct describe_log_dirs_response_partition *from =
-				&topic->partitions[p];
-			struct topic_size size = {.topic = name,
-						  .partition = from->partition_index,
-						  .bytes = from->partition_size};
-			const struct metadata_response_partition *state =
-				metadata_index_partition(&t->metadata, name, size.partition);
-
-			if (!state)
-				continue;
-			size.replica_count = !from->is_future_key &&
-					     id_is_among(state->replica_nodes,
-							 state->replica_nodes_count, broker);
-			tiers_note(&size.tiers, from, state->leader_id == broker);
-			s->items = grow_array(s->items, s->count, &s->cap, sizeof(*s->items));
-			s->items[s->count++] = size;
-		}
+		if (!p)
+			continue;
+		size.topic = str_dup(t->arena, it.topic);
+		size.replica_count = !it.is_future &&
+				     id_is_among(p->replica_nodes, p->replica_nodes_count, broker);
+		tiers_note(&size.tiers, &it, p->leader_id == broker);
+		s->items = grow_array(s->items, s->count, &s->cap, sizeof(*s->items));
+		s->items[s->count++] = size;
 	}
 }
 
@@ -110,13 +102,11 @@ int topics_sizes_read(struct topics *t, struct topic_sizes *s, struct err *err)
 		answered += rc == 0;
 	}
 	for (int32_t i = 0; i < call_count; i++) {
-		const struct describe_log_dirs_response *response = s->calls[i]->response;
 		int32_t broker = s->calls[i]->target.node_id;
 		struct err why = {0};
 
 		if (admin_log_dirs_await(&t->batch, s->calls[i], &why) == 0)
-			for (int32_t d = 0; d < response->results_count; d++)
-				sizes_add(t, s, broker, &response->results[d]);
+			sizes_add(t, s, broker, s->calls[i]->response);
 		else if (answered > 0)
 			sizes_omit(t, broker, err_message(&why));
 		call_fini(s->calls[i]);

@@ -170,36 +170,27 @@ static void state_add_fenced(struct cluster_state *s, const struct describe_clus
 			};
 }
 
-static void state_add_dir(struct cluster_state *s, struct cluster_broker *broker,
-			  const struct describe_log_dirs_response_result *dir)
-{
-	if (dir->total_bytes > 0 && dir->usable_bytes >= 0 && !dir->is_cordoned) {
-		broker->total_bytes = MAX(broker->total_bytes, 0) + dir->total_bytes;
-		broker->usable_bytes = MAX(broker->usable_bytes, 0) + dir->usable_bytes;
-	}
-	for (int32_t i = 0; i < dir->topics_count; i++) {
-		const struct describe_log_dirs_response_topic *from = &dir->topics[i];
-		const struct cluster_topic *t = cluster_state_topic(s, from->name);
-
-		for (int32_t n = 0; t && n < from->partitions_count; n++) {
-			struct cluster_partition *p =
-				cluster_topic_partition(t, from->partitions[n].partition_index);
-
-			if (p)
-				p->bytes = MAX(p->bytes, from->partitions[n].partition_size);
-		}
-	}
-}
-
 static void state_add_dirs(struct cluster_state *s, struct cluster_broker *broker,
 			   const struct describe_log_dirs_response *r)
 {
 	bool has_open = false, has_cordoned = false;
 
 	for (int32_t i = 0; i < r->results_count; i++) {
-		has_cordoned |= r->results[i].is_cordoned;
-		has_open |= !r->results[i].is_cordoned && r->results[i].error_code == KERR_NONE;
-		state_add_dir(s, broker, &r->results[i]);
+		const struct describe_log_dirs_response_result *dir = &r->results[i];
+
+		has_cordoned |= dir->is_cordoned;
+		has_open |= !dir->is_cordoned && dir->error_code == KERR_NONE;
+		if (dir->total_bytes > 0 && dir->usable_bytes >= 0 && !dir->is_cordoned) {
+			broker->total_bytes = MAX(broker->total_bytes, 0) + dir->total_bytes;
+			broker->usable_bytes = MAX(broker->usable_bytes, 0) + dir->usable_bytes;
+		}
+	}
+	for (struct replica_iter it = {.response = r}; admin_log_dirs_next(&it);) {
+		const struct cluster_topic *t = cluster_state_topic(s, it.topic);
+		struct cluster_partition *p = t ? cluster_topic_partition(t, it.partition) : NULL;
+
+		if (p)
+			p->bytes = MAX(p->bytes, it.bytes);
 	}
 	broker->is_cordoned = has_cordoned && !has_open;
 	if (s->hidden)

@@ -37,20 +37,18 @@ static struct damage_replica *report_append(struct damage_report *report)
 	return &report->replicas[report->count++];
 }
 
-static void report_add_topic(struct damage_report *report, int32_t broker_id,
-			     const struct describe_log_dirs_response_topic *topic)
+void damage_report_add(struct damage_report *report, int32_t broker_id,
+		       const struct describe_log_dirs_response *response)
 {
-	struct str name = str_dup(report->arena, topic->name);
-
-	for (int32_t i = 0; i < topic->partitions_count; i++) {
-		const struct describe_log_dirs_response_partition *p = &topic->partitions[i];
+	for (struct replica_iter it = {.response = response}; admin_log_dirs_next(&it);) {
+		const struct describe_log_dirs_response_partition *p = it.wire;
 		size_t lost_len = (size_t)p->lost_ranges_count * sizeof(*p->lost_ranges);
 
 		if (p->damage < 0)
 			continue;
 		*report_append(report) = (struct damage_replica){
-			.topic = name,
-			.partition = p->partition_index,
+			.topic = str_dup(report->arena, it.topic),
+			.partition = it.partition,
 			.broker_id = broker_id,
 			.is_damaged = p->damage > 0,
 			.awaited_id = p->awaited_replica_id,
@@ -58,14 +56,6 @@ static void report_add_topic(struct damage_report *report, int32_t broker_id,
 			.lost_count = p->lost_ranges_count,
 		};
 	}
-}
-
-void damage_report_add(struct damage_report *report, int32_t broker_id,
-		       const struct describe_log_dirs_response *response)
-{
-	for (int32_t dir = 0; dir < response->results_count; dir++)
-		for (int32_t i = 0; i < response->results[dir].topics_count; i++)
-			report_add_topic(report, broker_id, &response->results[dir].topics[i]);
 }
 
 ASSERT_TOPIC_PARTITION(struct damage_replica);

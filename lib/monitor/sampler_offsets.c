@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin/admin_configs.h"
+#include "client/admin/admin_log_dirs.h"
 #include "client/consumer/consumer.h"
 #include "wire/config_resource.h"
 
@@ -93,33 +94,27 @@ static int64_t add_known(int64_t a, int64_t b)
 	return a == NOT_KNOWN ? b : b == NOT_KNOWN ? a : a + b;
 }
 
-static void log_dir_topic(struct sampler *s, struct top_broker *b,
-			  const struct describe_log_dirs_response_topic *from)
+static void log_dir_replica(struct sampler *s, struct top_broker *b, const struct replica_iter *it)
 {
-	const struct top_topic *t = snapshot_topic(s->into, from->name);
+	const struct top_topic *t = snapshot_topic(s->into, it->topic);
+	struct top_partition *p = t ? topic_partition(t, it->partition) : NULL;
 
 	if (!t)
-		hidden_suspect(&s->hidden, from->name);
-	for (int32_t i = 0; i < from->partitions_count; i++) {
-		struct top_partition *p =
-			t ? topic_partition(t, from->partitions[i].partition_index) : NULL;
-		int64_t bytes = from->partitions[i].partition_size;
-
-		b->log_bytes += bytes;
-		if (!p || from->partitions[i].is_future_key)
-			continue;
-		if (id_is_among(p->replicas, p->replica_count, b->id)) {
-			p->sized_bytes += bytes;
-			if (++p->sized_count == p->replica_count)
-				p->all_bytes = p->sized_bytes;
-		}
-		if (p->leader == b->id)
-			p->bytes = bytes;
-		tiers_note(&p->tiers, &from->partitions[i], p->leader == b->id);
-		if (from->partitions[i].damage > 0) {
-			p->is_damaged = true;
-			p->damaged_broker = b->id;
-		}
+		hidden_suspect(&s->hidden, it->topic);
+	b->log_bytes += it->bytes;
+	if (!p || it->is_future)
+		return;
+	if (id_is_among(p->replicas, p->replica_count, b->id)) {
+		p->sized_bytes += it->bytes;
+		if (++p->sized_count == p->replica_count)
+			p->all_bytes = p->sized_bytes;
+	}
+	if (p->leader == b->id)
+		p->bytes = it->bytes;
+	tiers_note(&p->tiers, it, p->leader == b->id);
+	if (it->wire->damage > 0) {
+		p->is_damaged = true;
+		p->damaged_broker = b->id;
 	}
 }
 
@@ -141,9 +136,9 @@ static void log_dirs_answer(struct sampler *s, struct ask *ask)
 			continue;
 		b->disk_bytes = add_known(b->disk_bytes, dir->total_bytes);
 		b->usable_bytes = add_known(b->usable_bytes, dir->usable_bytes);
-		for (int32_t n = 0; n < dir->topics_count; n++)
-			log_dir_topic(s, b, &dir->topics[n]);
 	}
+	for (struct replica_iter it = {.response = r}; admin_log_dirs_next(&it);)
+		log_dir_replica(s, b, &it);
 	/* The usable bytes stand: a failed directory has none. */
 	if (has_failed_dir)
 		b->log_bytes = b->disk_bytes = NOT_KNOWN;

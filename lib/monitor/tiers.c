@@ -13,17 +13,16 @@ struct call tiers_call(int32_t broker_id)
 	return call;
 }
 
-void tiers_note(struct tiers *t, const struct describe_log_dirs_response_partition *replica,
-		bool is_leader)
+void tiers_note(struct tiers *t, const struct replica_iter *replica, bool is_leader)
 {
-	if (replica->is_future_key || replica->remote_size < 0)
+	if (replica->is_future || replica->wire->remote_size < 0)
 		return;
 	t->is_tiered = true;
 	if (!is_leader)
 		return;
 	t->is_known = true;
-	t->remote_bytes = replica->remote_size;
-	t->backlog_bytes = replica->upload_backlog;
+	t->remote_bytes = replica->wire->remote_size;
+	t->backlog_bytes = replica->wire->upload_backlog;
 }
 
 void tiers_add(struct tiers *sum, const struct tiers *part)

@@ -10,8 +10,8 @@
 #include <stdint.h>
 
 struct call;
-struct describe_log_dirs_response_partition;
 struct json_out;
+struct replica_iter;
 
 struct tiers {
 	bool is_tiered;
@@ -26,8 +26,7 @@ struct tiers {
 /* A call for all replicas on the broker, with these sizes and their damage (monitor/damage.h). */
 struct call tiers_call(int32_t broker_id);
 /* Takes in what one replica of the partition reports. */
-void tiers_note(struct tiers *t, const struct describe_log_dirs_response_partition *replica,
-		bool is_leader);
+void tiers_note(struct tiers *t, const struct replica_iter *replica, bool is_leader);
 /* A sum is unknown if any part is. */
 void tiers_add(struct tiers *sum, const struct tiers *part);
 /* Writes remoteBytes and uploadBacklogBytes, null if unknown; nothing unless it is tiered. */

@@ -54,3 +54,25 @@ int admin_log_dirs_await(struct admin_batch *b, struct call *call, struct err *e
 		return 0;
 	return admin_error(err, code, STR_NULL, "broker %d", call->target.node_id);
 }
+
+bool admin_log_dirs_next(struct replica_iter *it)
+{
+	const struct describe_log_dirs_response *r = it->response;
+
+	for (; r && it->dir_index < r->results_count; it->dir_index++, it->topic_index = 0) {
+		const struct describe_log_dirs_response_result *dir = &r->results[it->dir_index];
+
+		for (; it->topic_index < dir->topics_count; it->topic_index++, it->next_index = 0) {
+			if (it->next_index >= dir->topics[it->topic_index].partitions_count)
+				continue;
+			it->wire = &dir->topics[it->topic_index].partitions[it->next_index++];
+			it->log_dir = dir->log_dir;
+			it->topic = dir->topics[it->topic_index].name;
+			it->partition = it->wire->partition_index;
+			it->bytes = it->wire->partition_size;
+			it->is_future = it->wire->is_future_key;
+			return true;
+		}
+	}
+	return false;
+}

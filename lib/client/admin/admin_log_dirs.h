@@ -19,4 +19,20 @@ int admin_log_dirs_error_code(const struct call *call);
  * error is in the response. */
 MUST_USE int admin_log_dirs_await(struct admin_batch *b, struct call *call, struct err *err);
 
+/* Iterates over the replicas in all directories of a response, which it borrows:
+ *
+ *	for (struct replica_iter it = {.response = r}; admin_log_dirs_next(&it);) */
+struct replica_iter {
+	const struct describe_log_dirs_response *response; /* NULL: no replicas */
+	int32_t dir_index, topic_index, next_index;
+
+	struct str log_dir, topic;
+	int32_t partition;
+	int64_t bytes;
+	bool is_future; /* the target of a move between directories */
+	const struct describe_log_dirs_response_partition *wire; /* for the tagged fields */
+};
+
+bool admin_log_dirs_next(struct replica_iter *it);
+
 #endif
