@@ -14,6 +14,7 @@
 #include "client/admin/admin.h"
 #include "client/admin/admin_configs.h"
 #include "client/denials.h"
+#include "client/offsets.h"
 #include "client/partition_index.h"
 #include "config/config.h"
 #include "output/print.h"
@@ -421,22 +422,14 @@ static bool local_start_make(void *ctx, size_t index, struct call *call)
 	const struct compared *c = &lookup->v->partitions[index];
 	const struct replica *r = c->replicas, *end = r + c->replica_count;
 	struct list_offsets_request *request;
-	struct list_offsets_request_topic *topic;
+	const struct position at = {c->topic->name, c->index, .offset = OFFSET_EARLIEST_LOCAL};
 
 	while (r < end && !r->is_remote)
 		r++;
 	if (r == end)
 		return false;
-	topic = WIRE_ARRAY(lookup->arena, list_offsets_request_topic, 1);
-	topic->name = c->topic->name;
-	topic->partitions = WIRE_ARRAY(lookup->arena, list_offsets_request_partition, 1);
-	topic->partitions_count = 1;
-	topic->partitions->partition_index = c->index;
-	topic->partitions->timestamp = OFFSET_EARLIEST_LOCAL;
-	request = WIRE_NEW(lookup->arena, list_offsets_request);
+	request = offsets_list(lookup->v->client, lookup->arena, &at, 1, false);
 	request->replica_id = DEBUGGING_CONSUMER;
-	request->topics = topic;
-	request->topics_count = 1;
 	*call = (struct call){.target = TO_NODE(r->broker_id),
 			      .api_key = API_LIST_OFFSETS,
 			      .request = request,
@@ -448,14 +441,12 @@ static bool local_start_make(void *ctx, size_t index, struct call *call)
 static int local_start_take(void *ctx, size_t index, const struct call *call,
 			    struct err *err UNUSED)
 {
-	const struct list_offsets_response *response = call->response;
+	struct offsets_iter it = {.response = call->response};
 	const struct local_lookup *lookup = ctx;
 	struct compared *c = &lookup->v->partitions[index];
 
-	if (call->rc == 0 && response->topics_count == 1 &&
-	    response->topics->partitions_count == 1 &&
-	    response->topics->partitions->offset > c->offset) {
-		c->offset = response->topics->partitions->offset;
+	if (call->rc == 0 && offsets_next(&it) && it.at.offset > c->offset) {
+		c->offset = it.at.offset;
 		lookup->v->has_moved = true;
 	}
 	return 0;

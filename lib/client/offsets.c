@@ -32,6 +32,25 @@ struct list_offsets_request *offsets_list(const struct client *c, struct arena *
 	return r;
 }
 
+bool offsets_next(struct offsets_iter *it)
+{
+	const struct list_offsets_response *r = it->response;
+
+	for (; it->topic_index < r->topics_count; it->topic_index++, it->next_index = 0) {
+		if (it->next_index >= r->topics[it->topic_index].partitions_count)
+			continue;
+
+		const struct list_offsets_response_partition_response *p =
+			&r->topics[it->topic_index].partitions[it->next_index++];
+
+		it->at = (struct position){r->topics[it->topic_index].name, p->partition_index,
+					   p->offset, p->leader_epoch, .error = p->error_code};
+		it->timestamp = p->timestamp;
+		return true;
+	}
+	return false;
+}
+
 /* ---- Offsets of groups ----------------------------------------------------------------------- */
 
 struct offset_fetch_request *offsets_fetch(struct arena *arena, int16_t version, struct str group,

@@ -5,10 +5,24 @@
 #include "client/client.h"
 #include "client/consumer/consumer.h"
 
-/* ListOffsets: `offset` is the timestamp to look up, or a constant such as OFFSET_BEGINNING. */
+/* ListOffsets: `offset` is the timestamp to look up, or a constant such as OFFSET_BEGINNING. The
+ * caller may change the replica id, a consumer's, and the timeout, request.timeout.ms. */
 struct list_offsets_request *offsets_list(const struct client *c, struct arena *arena,
 					  const struct position *positions, size_t count,
 					  bool read_committed);
+
+/* Iterates over the partitions of its response, which it borrows:
+ *
+ *	for (struct offsets_iter it = {.response = r}; offsets_next(&it);) */
+struct offsets_iter {
+	const struct list_offsets_response *response;
+	int32_t topic_index, next_index;
+
+	struct position at; /* with the partition's error */
+	int64_t timestamp;
+};
+
+bool offsets_next(struct offsets_iter *it);
 
 /* OffsetFetch of versions 1 to 9. `positions` NULL: all of the group's committed offsets. */
 struct offset_fetch_request *offsets_fetch(struct arena *arena, int16_t version, struct str group,

@@ -3,12 +3,11 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/consumer/consumer.h"
+#include "client/offsets.h"
 #include "monitor/sampler.h"
 
 #include <stdlib.h>
 
-#define CONSUMER_REPLICA_ID (-1)
 #define DEBUGGING_REPLICA_ID (-2)
 #define FETCH_PARTITION_BYTES (32 * 1024)
 #define FETCH_VERSION_MIN 4  /* record batches */
@@ -87,16 +86,11 @@ static void partition_set_offset(struct log_partition *p, const struct log_reque
 
 static void log_sampler_take_offsets(struct log_sampler *s, const struct log_request *r)
 {
-	const struct list_offsets_response *response = r->call.response;
+	for (struct offsets_iter it = {.response = r->call.response}; offsets_next(&it);) {
+		struct log_partition *p = log_sampler_partition(s, it.at.partition);
 
-	for (int32_t i = 0; response->topics_count == 1 && i < response->topics->partitions_count;
-	     i++) {
-		const struct list_offsets_response_partition_response *from =
-			&response->topics->partitions[i];
-		struct log_partition *p = log_sampler_partition(s, from->partition_index);
-
-		if (p && !from->error_code && from->offset >= 0)
-			partition_set_offset(p, r, from->offset);
+		if (p && !it.at.error && it.at.offset >= 0)
+			partition_set_offset(p, r, it.at.offset);
 	}
 }
 
@@ -182,33 +176,25 @@ static void log_sampler_send(struct log_sampler *s, int32_t broker_id, enum quer
 
 static void log_sampler_list_offsets(struct log_sampler *s, int32_t broker_id, enum query query)
 {
-	struct list_offsets_request *request = WIRE_NEW(&s->arena, list_offsets_request);
-	struct list_offsets_request_topic *topic =
-		WIRE_ARRAY(&s->arena, list_offsets_request_topic, 1);
+	int64_t timestamp = query == QUERY_LOG_START ? OFFSET_BEGINNING : OFFSET_END;
 	bool is_for_replica = query == QUERY_LOG_END;
+	struct position wanted[LOG_SAMPLER_PARTITIONS];
+	struct list_offsets_request *request;
+	size_t count = 0;
 
-	request->replica_id = is_for_replica ? DEBUGGING_REPLICA_ID : CONSUMER_REPLICA_ID;
-	request->isolation_level = (int8_t)(query == QUERY_LAST_STABLE);
+	for (struct log_partition *p = s->partitions; p < s->partitions + s->partition_count; p++)
+		if (is_for_replica ? !!partition_replica(p, broker_id) : p->leader == broker_id)
+			wanted[count++] = (struct position){s->topic, p->index, timestamp,
+							    .leader_epoch = p->leader_epoch};
+	if (count == 0)
+		return;
+	request = offsets_list(s->client, &s->arena, wanted, count, query == QUERY_LAST_STABLE);
 	request->timeout_ms = SAMPLER_NODE_MS;
-	request->topics = topic;
-	request->topics_count = 1;
-	topic->name = s->topic;
-	topic->partitions =
-		WIRE_ARRAY(&s->arena, list_offsets_request_partition, LOG_SAMPLER_PARTITIONS);
-	for (int32_t i = 0; i < s->partition_count; i++) {
-		const struct log_partition *p = &s->partitions[i];
-		struct list_offsets_request_partition *to;
-
-		if (is_for_replica ? !partition_replica(p, broker_id) : p->leader != broker_id)
-			continue;
-		to = &topic->partitions[topic->partitions_count++];
-		to->partition_index = p->index;
-		to->timestamp = query == QUERY_LOG_START ? OFFSET_BEGINNING : OFFSET_END;
-		if (!is_for_replica)
-			to->current_leader_epoch = p->leader_epoch;
-	}
-	if (topic->partitions_count > 0)
-		log_sampler_send(s, broker_id, query, request);
+	if (is_for_replica)
+		request->replica_id = DEBUGGING_REPLICA_ID;
+	for (size_t i = 0; !is_for_replica && i < count; i++)
+		request->topics->partitions[i].current_leader_epoch = wanted[i].leader_epoch;
+	log_sampler_send(s, broker_id, query, request);
 }
 
 /* Sets `fetch_offset`. Rereading large records takes several fetches, each continuing the last. */

@@ -452,23 +452,15 @@ static const void *offsets_make(struct poller *p, const struct position *positio
 
 static int offsets_take(struct poller *p, void *ctx, const void *response, struct err *err)
 {
-	const struct list_offsets_response *r = response;
+	for (struct offsets_iter it = {.response = response}; offsets_next(&it);) {
+		struct position **found;
 
-	for (int32_t i = 0; i < r->topics_count; i++) {
-		struct str topic = r->topics[i].name;
-
-		for (int32_t n = 0; n < r->topics[i].partitions_count; n++) {
-			const struct list_offsets_response_partition_response *from =
-				&r->topics[i].partitions[n];
-			struct position **found;
-
-			if (from->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
-				return poller_denied(p, ACL_TOPIC, topic, err);
-			if (positions_find(ctx, topic, from->partition_index, &found) == 0)
-				continue;
-			found[0]->error = from->error_code;
-			found[0]->offset = from->offset;
-		}
+		if (it.at.error == KERR_TOPIC_AUTHORIZATION_FAILED)
+			return poller_denied(p, ACL_TOPIC, it.at.topic, err);
+		if (positions_find(ctx, it.at.topic, it.at.partition, &found) == 0)
+			continue;
+		found[0]->error = it.at.error;
+		found[0]->offset = it.at.offset;
 	}
 	return 0;
 }

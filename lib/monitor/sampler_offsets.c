@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "client/admin/admin_configs.h"
 #include "client/admin/admin_log_dirs.h"
-#include "client/consumer/consumer.h"
+#include "client/offsets.h"
 #include "wire/config_resource.h"
 
 #include <stdlib.h>
@@ -15,73 +15,44 @@
 
 static void offsets_answer(struct sampler *s, struct ask *ask)
 {
-	const struct list_offsets_response *r = ask->call.response;
+	struct offsets_iter it = {.response = ask->call.response};
 	int64_t now_us = clock_mono_us();
 
-	for (int32_t i = 0; ask->call.rc == 0 && i < r->topics_count; i++) {
-		const struct top_topic *t = snapshot_topic(s->into, r->topics[i].name);
+	while (ask->call.rc == 0 && offsets_next(&it)) {
+		const struct top_topic *t = snapshot_topic(s->into, it.at.topic);
+		struct top_partition *p = t ? topic_partition(t, it.at.partition) : NULL;
 
-		for (int32_t n = 0; t && n < r->topics[i].partitions_count; n++) {
-			const struct list_offsets_response_partition_response *from =
-				&r->topics[i].partitions[n];
-			struct top_partition *p = topic_partition(t, from->partition_index);
-
-			if (!p || from->error_code || from->offset < 0)
-				continue;
-			if (ask->is_first_offsets) {
-				p->start = from->offset;
-			} else {
-				p->end = from->offset;
-				p->end_at_us = now_us;
-			}
+		if (!p || it.at.error || it.at.offset < 0)
+			continue;
+		if (ask->is_first_offsets) {
+			p->start = it.at.offset;
+		} else {
+			p->end = it.at.offset;
+			p->end_at_us = now_us;
 		}
 	}
 }
 
-/* The partitions of a topic that the broker leads; 0: none. */
-static int32_t offsets_partitions(struct sampler *s, const struct top_topic *t, int32_t node_id,
-				  int64_t timestamp, struct list_offsets_request_partition **out)
-{
-	int32_t count = 0;
-
-	for (int32_t i = 0; i < t->partition_count; i++)
-		count += t->partitions[i].leader == node_id;
-	if (count == 0)
-		return 0;
-	*out = WIRE_ARRAY(&s->arena, list_offsets_request_partition, (size_t)count);
-	count = 0;
-	for (int32_t i = 0; i < t->partition_count; i++) {
-		if (t->partitions[i].leader != node_id)
-			continue;
-		(*out)[count].partition_index = i;
-		(*out)[count++].timestamp = timestamp;
-	}
-	return count;
-}
-
 void sampler_ask_offsets(struct sampler *s, int32_t node_id, bool is_first)
 {
-	struct list_offsets_request *request = WIRE_NEW(&s->arena, list_offsets_request);
 	int64_t timestamp = is_first ? OFFSET_BEGINNING : OFFSET_END;
+	struct list_offsets_request *request;
+	struct position *led = NULL;
+	size_t count = 0, cap = 0;
 	struct ask *ask;
 
-	request->replica_id = -1;
-	request->timeout_ms = SAMPLER_NODE_MS;
-	request->topics =
-		WIRE_ARRAY(&s->arena, list_offsets_request_topic, (size_t)s->into->topic_count);
-	for (int32_t i = 0; i < s->into->topic_count; i++) {
-		const struct top_topic *t = &s->into->topics[i];
-		struct list_offsets_request_topic *to = &request->topics[request->topics_count];
-
-		to->partitions_count =
-			offsets_partitions(s, t, node_id, timestamp, &to->partitions);
-		if (to->partitions_count == 0)
-			continue;
-		to->name = t->name;
-		request->topics_count++;
-	}
-	if (request->topics_count == 0)
+	for (struct top_topic *t = s->into->topics; t < s->into->topics + s->into->topic_count; t++)
+		for (int32_t i = 0; i < t->partition_count; i++) {
+			if (t->partitions[i].leader != node_id)
+				continue;
+			led = grow_array(led, count, &cap, sizeof(*led));
+			led[count++] = (struct position){t->name, i, .offset = timestamp};
+		}
+	if (count == 0)
 		return;
+	request = offsets_list(s->client, &s->arena, led, count, false);
+	request->timeout_ms = SAMPLER_NODE_MS;
+	free(led);
 	ask = sampler_ask(s, node_id, API_LIST_OFFSETS, request, offsets_answer);
 	ask->is_first_offsets = is_first;
 	sampler_send(s, ask);

@@ -210,34 +210,29 @@ static int64_t offsets_kind(const struct offsets_run *run, size_t i)
 	return wanted == OFFSET_BEGINNING || wanted == OFFSET_MAX_TIMESTAMP ? wanted : OFFSET_END;
 }
 
-static void offsets_answer(struct offsets_run *run, int64_t kind, struct str topic,
-			   const struct list_offsets_response_partition_response *p)
+static void offsets_answer(struct offsets_run *run, int64_t kind, const struct offsets_iter *it)
 {
+	const struct position *p = &it->at;
 	struct position **found;
-	size_t count = positions_find(&run->index, topic, p->partition_index, &found);
+	size_t count = positions_find(&run->index, p->topic, p->partition, &found);
 
 	for (size_t n = 0; n < count; n++) {
 		size_t i = (size_t)(found[n] - run->positions);
 
 		if (run->is_done[i] || offsets_kind(run, i) != kind)
 			continue;
-		if (p->error_code && kafka_error_is_retriable(p->error_code) &&
-		    p->error_code != KERR_UNKNOWN_TOPIC_OR_PARTITION)
-			run->positions[i].error = p->error_code;
+		if (p->error && kafka_error_is_retriable(p->error) &&
+		    p->error != KERR_UNKNOWN_TOPIC_OR_PARTITION)
+			run->positions[i].error = p->error;
 		else
-			offsets_set(run, i, p->error_code, p->offset, p->leader_epoch,
-				    p->timestamp);
+			offsets_set(run, i, p->error, p->offset, p->leader_epoch, it->timestamp);
 	}
 }
 
 static void offsets_answers(struct offsets_run *run, const struct offsets_part *part)
 {
-	const struct list_offsets_response *r = part->call->response;
-
-	for (int32_t i = 0; i < r->topics_count; i++)
-		for (int32_t j = 0; j < r->topics[i].partitions_count; j++)
-			offsets_answer(run, part->kind, r->topics[i].name,
-				       &r->topics[i].partitions[j]);
+	for (struct offsets_iter it = {.response = part->call->response}; offsets_next(&it);)
+		offsets_answer(run, part->kind, &it);
 }
 
 /* What metadata says about a partition: its leader, or -1 and the error. */
