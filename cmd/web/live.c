@@ -7,11 +7,15 @@
 #include "output/print.h"
 
 #include <stdlib.h>
+#include <time.h>
 
 /* A stalled broker must not delay the others' data for long. If a sample succeeds within
  * LIVE_SAMPLE_MS, the next one waits only LIVE_NODE_MS for each node. */
 #define LIVE_NODE_MS 1000
 #define LIVE_SAMPLE_MS 1200
+/* The interval is at least this multiple of a sample's CPU time, up to the maximum. */
+#define LIVE_COST_FACTOR 16
+#define LIVE_INTERVAL_MS_MAX 10000
 /* The number of past events that a new viewer receives. */
 #define LIVE_EVENTS_BEFORE 50
 
@@ -30,11 +34,27 @@ struct viewer {
 
 /* ---- Samples ------------------------------------------------------------------------------ */
 
+static int64_t live_cpu_ms(void)
+{
+	return (int64_t)clock() / (CLOCKS_PER_SEC / 1000);
+}
+
+/* After a sample is encoded: bounds both the CPU time and each viewer's bandwidth. */
+static int64_t live_interval_ms(struct live *l)
+{
+	int64_t pause_ms = MAX(feed_pause_ms(&l->feed), (int64_t)LIVE_INTERVAL_MS);
+	int64_t cost_ms = live_cpu_ms() - l->began_cpu_ms;
+
+	pause_ms = MAX(pause_ms, cost_ms * LIVE_COST_FACTOR);
+	return MIN(pause_ms, (int64_t)LIVE_INTERVAL_MS_MAX);
+}
+
 static void live_due(struct timer *t)
 {
 	struct live *l = CONTAINER_OF(t, struct live, timer);
 
 	l->began_ms = clock_mono_ms();
+	l->began_cpu_ms = live_cpu_ms();
 	sampler_start(&l->sampler, model_next(&l->model));
 }
 
@@ -92,7 +112,7 @@ static void live_sampled(struct sampler *s, int rc)
 	if (list_empty(&l->viewers))
 		return;
 	live_encode(l);
-	live_schedule(l, MAX(feed_pause_ms(&l->feed), (int64_t)LIVE_INTERVAL_MS));
+	live_schedule(l, live_interval_ms(l));
 	if (rc == 0)
 		logs_sample(&l->logs, model_now(&l->model));
 	live_wake(l);

@@ -22,7 +22,7 @@ struct live {
 	struct top_model model;
 	struct sampler sampler;
 	struct timer timer;
-	int64_t began_ms; /* of the last sample */
+	int64_t began_ms, began_cpu_ms; /* of the last sample */
 	struct list_node viewers;
 	struct state_cuts cuts;
 	/* The last sample; empty without viewers. */

@@ -273,6 +273,29 @@ function writeEverywhere() {
 	return kavka(["producer", "wide", "--input", "json"], lines.join(""));
 }
 
+/* The web server's user and system time, which /proc has in ticks of 10 ms. */
+function cpuMs() {
+	const fields = fs.readFileSync(`/proc/${processes.at(-1).pid}/stat`, "utf8").split(" ");
+
+	return 10 * (Number(fields[13]) + Number(fields[14]));
+}
+
+/* As with bytes, the pause after a sample pays for it, so a slow machine does not raise it. */
+async function assertCpuShare(viewer) {
+	const before = { ms: cpuMs() };
+
+	await viewer.updates(1);
+	before.at = viewer.state.timestamp;
+	await viewer.updates(3);
+	const ms = cpuMs() - before.ms;
+
+	await viewer.updates(1);
+	const percent = Math.round((100 * ms) / (viewer.state.timestamp - before.at));
+
+	console.log(`# ${PARTITIONS} partitions, idle: ${ms / 4} ms a sample, ${percent} % of a CPU`);
+	assert.ok(percent < 10);
+}
+
 async function largeClusterIsCheap(viewer, port) {
 	await kavka(["topics", "create", "wide", "-p", `${PARTITIONS}`, "--wait"]);
 	await viewer.until(({ topics }) =>
@@ -280,16 +303,18 @@ async function largeClusterIsCheap(viewer, port) {
 	);
 	await viewer.updates(1);
 	assert.ok((await assertRate(viewer, "idle", () => {})) < 4000);
+	await assertCpuShare(viewer);
 	await assertRate(viewer, "all written to", writeEverywhere);
 	await assertCurrent(viewer, port);
 }
 
-/* Long random names do not compress. */
+/* Long random names do not compress. With many partitions, their CPU time would set the pace. */
 async function largeChangesArePaced(_, port) {
+	await kavka(["topics", "create", "narrow", "-p", "1", "--wait"]);
 	const viewer = (await new Viewer().open(port)).read();
 	const name = () => Array.from({ length: 32000 }, () => random(36).toString(36)).join("");
 	const create = () =>
-		kavka(["groups", "reset", name(), "-t", "wide:0", "--to-earliest", "--execute"]);
+		kavka(["groups", "reset", name(), "-t", "narrow", "--to-earliest", "--execute"]);
 	const bytes = await assertRate(viewer, "long group names", () =>
 		Promise.all([create(), create(), create()]),
 	);
