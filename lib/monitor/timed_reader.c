@@ -3,9 +3,12 @@
 #include "base/clock.h"
 #include "client/admin/admin_group_view.h"
 #include "client/denials.h"
+#include "net/peer.h"
 
 #define BUDGET_MS 900
-#define GROUP_COUNT_MAX 1000
+/* A first step gets about half, and may need a new connection and as many round trips again. */
+#define BUDGET_ROUND_TRIPS 40
+#define GROUP_COUNT_MAX 10000
 #define PARTITION_COUNT_MAX 10000
 
 static void timed_reader_expire(struct timer *timer)
@@ -18,14 +21,24 @@ static void timed_reader_expire(struct timer *timer)
 	client_timer_start(r->batch.client, timer, 1);
 }
 
+static int64_t timed_reader_budget_ms(struct client *client, int64_t timeout_ms)
+{
+	int64_t round_trip_ms = client_round_trip_ms(client);
+
+	if (timeout_ms > 0)
+		return MIN(timeout_ms, (int64_t)INT32_MAX);
+	if (round_trip_ms < PEER_DISTANT_MS)
+		return BUDGET_MS;
+	return BUDGET_MS + BUDGET_ROUND_TRIPS * round_trip_ms;
+}
+
 void timed_reader_init(struct timed_reader *r, struct client *client, int64_t timeout_ms)
 {
 	*r = (struct timed_reader){
 		.group_count_max = timeout_ms > 0 ? SIZE_MAX : GROUP_COUNT_MAX,
 		.partition_count_max = timeout_ms > 0 ? SIZE_MAX : PARTITION_COUNT_MAX,
 		.timer.fire = timed_reader_expire,
-		.deadline_ms = clock_mono_ms() +
-			       (timeout_ms > 0 ? MIN(timeout_ms, (int64_t)INT32_MAX) : BUDGET_MS),
+		.deadline_ms = clock_mono_ms() + timed_reader_budget_ms(client, timeout_ms),
 	};
 	admin_batch_init(&r->batch, client, true);
 	denials_begin_probe();

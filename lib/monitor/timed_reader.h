@@ -25,7 +25,8 @@ struct timed_reader {
 	int64_t deadline_ms;
 };
 
-/* The budget is under a second. A positive `timeout_ms` replaces it and lifts the limits. */
+/* The budget is under a second, plus the round trips to a distant cluster, which the client must
+ * have measured by now. A positive `timeout_ms` replaces it and lifts the limits. */
 void timed_reader_init(struct timed_reader *r, struct client *client, int64_t timeout_ms);
 void timed_reader_fini(struct timed_reader *r);
 
