@@ -24,6 +24,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Without a bound, every partition of --tail fetches ahead. */
+#define TAIL_BUFFER_BYTES (32 * 1024 * 1024)
 #define HINT_MS 3000 /* without a record, before somebody wonders */
 #define HINT_PARTITIONS_MAX 256
 #define CATCH_UP_POLL_MS 100 /* between checks of whether the consumer has caught up */
@@ -679,6 +681,8 @@ int consuming_run(struct consuming *k)
 	int rc, code;
 
 	options.marks_aborted = k->args->policy->explains_output && !k->plan.is_isolation_chosen;
+	if (k->args->is_tail)
+		options.buffer_bytes = TAIL_BUFFER_BYTES;
 	if (k->args->exec)
 		exec_set_options(&options, &k->plan);
 	rc = consumer_new(&k->consumer, k->connection.client, &options, &err);

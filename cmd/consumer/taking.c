@@ -375,6 +375,7 @@ int taking_begin(struct consuming *k, struct err *err)
 	k->range.stops_at_end = k->plan.is_snapshot;
 	k->range.ignores_timestamps = k->plan.times.is_exact;
 	k->range.is_tail = args->is_tail;
+	k->range.is_unfiltered = !k->decoding.selector;
 	k->range.starting = commit_gaps_check_starts;
 	k->range.ctx = k;
 	if (args->policy->recovers_positions) {

@@ -303,6 +303,33 @@ int bounds_end_at_time(struct admin_batch *batch, bool read_committed, int64_t t
 	return rc;
 }
 
+int bounds_skip_older(struct admin_batch *batch, int64_t time_ms, struct bounds *parts,
+		      size_t count, struct err *err)
+{
+	struct position *at = bounds_positions(&batch->arena, parts, count);
+	struct time_search search = {
+		.batch = batch, .time_ms = time_ms, .count = count, .logs = parts, .at = at};
+	int rc = time_list(batch, false, time_ms, at, count, NULL, err);
+
+	for (size_t i = 0; i < count; i++)
+		parts[i].verifies_misses = true;
+	if (rc == 0)
+		rc = time_check_misses(&search, err);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		struct bounds *b = &parts[i];
+		int64_t first = b->log_end_offset;
+
+		b->error = at[i].error;
+		if (b->error)
+			continue;
+		if (at[i].offset >= 0)
+			first = MIN(first, at[i].offset);
+		b->log_start_offset = MAX(b->log_start_offset, first);
+		b->start_offset = MAX(b->start_offset, first);
+	}
+	return rc;
+}
+
 int bounds_resolve(struct admin_batch *batch, bool read_committed, struct place from,
 		   struct place until, struct bounds *parts, size_t count, struct err *err)
 {

@@ -44,6 +44,11 @@ MUST_USE int bounds_resolve(struct admin_batch *batch, bool read_committed, stru
 MUST_USE int bounds_end_at_time(struct admin_batch *batch, bool read_committed, int64_t time_ms,
 				struct bounds *parts, size_t count, struct err *err);
 
+/* Advances log_start_offset, and start_offset with it, past records that are all older than the
+ * time. It fetches nothing, so older records may remain. Sets `verifies_misses`. */
+MUST_USE int bounds_skip_older(struct admin_batch *batch, int64_t time_ms, struct bounds *parts,
+			       size_t count, struct err *err);
+
 /* Whether an open transaction at the log end hides offsets that `until` would include. */
 bool bounds_is_held(const struct bounds *b, struct place until);
 

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "range/bounds.h"
+#include "range/tail.h"
 #include "wire/errors.h"
 
 #include <stdlib.h>
@@ -361,6 +362,8 @@ int range_resolve(struct range *r, struct client *client, struct position *parts
 	if (plain_start == OFFSET_NONE || range_has_end(r))
 		rc = range_look_up(r, client, r->from, range_end_place(r, now_ms), parts, count,
 				   r->patience_ms > 0, &all, err);
+	if (rc == 0 && all && r->is_tail && r->is_unfiltered && r->end_ms < 0)
+		rc = tail_narrow(client, r->read_committed, r->from.value, all, count, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		const struct bounds *b = all ? &all[i] : NULL;
 		struct position *p = &parts[i];
@@ -653,6 +656,10 @@ int range_step(struct range *r, struct client *client, struct consumer *k, struc
 		part->is_paused = true;
 		/* Pausing fails if the partition is no longer assigned. */
 		(void)!consumer_pause(k, str_of(part->key.topic), part->key.partition, true);
+		/* Drops what was fetched beyond the window, which would fill a bounded buffer. */
+		if (r->is_tail)
+			(void)!consumer_seek(k, str_of(part->key.topic), part->key.partition,
+					     part->end_offset);
 	}
 	MAP_FOREACH (&r->revoked, part, struct range_part, key.node) {
 		rc = part_check_topic(client, part, err);

@@ -17,7 +17,7 @@ struct range_part {
 	bool is_held;          /* an open transaction at tail_offset cuts the range short */
 	struct uuid topic_id;  /* that the offsets belong to; zero: not known */
 	/* --tail */
-	int64_t first_offset; /* of the partition */
+	int64_t first_offset; /* no window begins before it */
 	int64_t tail_offset;  /* its end at the start; end_offset moves back with the windows */
 	int64_t begin_offset; /* of the window that is being read */
 	int64_t found_count;  /* records in all windows so far; counted by the caller */
@@ -37,6 +37,8 @@ struct range {
 	/* from.value counts records, not offsets: earlier windows of a partition are read until it
 	 * has yielded that many. */
 	bool is_tail;
+	/* With is_tail: no filter applies, so records that are too old need not be read. */
+	bool is_unfiltered;
 	enum range_resume resume;
 	/* If > 0, an unavailable partition is deferred while the others are read. Once those have
 	 * ended and it has been deferred for this long, range_step() fails. */

@@ -132,6 +132,10 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	is "" --tail 0
 }
 
+@test "reading: --tail on many partitions skips old records, with the same result" {
+	python3 -B "$BATS_TEST_DIRNAME/tail.py" 3>&-
+}
+
 @test "reading: --until beyond a partition's end is reported; --exit stops there" {
 	new_topic 3
 	seq 5 | put "$T" -p 0
