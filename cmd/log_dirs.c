@@ -9,6 +9,7 @@
 #include "client/admin/admin.h"
 #include "client/admin/admin_log_dirs.h"
 #include "client/admin/identity.h"
+#include "client/denials.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -71,6 +72,7 @@ struct log_dirs {
 	struct str *topics; /* sorted */
 	size_t topic_count; /* 0: all */
 	bool *has_replica;  /* of each of `topics` */
+	struct metadata_response *metadata; /* of `topics` */
 	enum output_format format;
 	struct json_out json;
 	struct grid grid;
@@ -145,11 +147,11 @@ static bool broker_is_fenced(struct run *run, struct client *c, int32_t id)
 	return false;
 }
 
-/* The cluster's brokers, or those of `list`, which must be there. */
-static int brokers_find(struct run *run, struct client *c, const char *list, int32_t **out,
+/* The cluster's brokers, or those of `list`, which must be there. Sets d->metadata. */
+static int brokers_find(struct log_dirs *d, struct client *c, const char *list, int32_t **out,
 			size_t *count, struct err *err)
 {
-	static const struct str none[1];
+	struct run *run = d->run;
 	struct arena *a = &run->arena;
 	struct metadata_response *metadata;
 	int32_t *ids, *wanted, *lacking;
@@ -160,9 +162,12 @@ static int brokers_find(struct run *run, struct client *c, const char *list, int
 		return rc;
 	/* The client needs the brokers' addresses next: both requests share a round trip. */
 	client_refresh(c);
-	rc = admin_metadata(c, none, 0, a, &metadata, err);
+	denials_begin_probe(); /* the sizes need no right on the topics */
+	rc = admin_metadata(c, d->topics, d->topic_count, a, &metadata, err);
+	denials_end_probe();
 	if (rc < 0)
 		return rc;
+	d->metadata = metadata;
 	id_count = (size_t)metadata->brokers_count;
 	ids = arena_array(a, id_count + 1, sizeof(*ids));
 	for (size_t i = 0; i < id_count; i++)
@@ -220,27 +225,15 @@ static bool topic_select(struct log_dirs *d, struct str name)
 }
 
 /* Says why topics of --topic-list are not in the output. Apache's tool succeeds in this case. */
-static void topics_report_missing(struct log_dirs *d, struct client *c, bool has_all_brokers)
+static void topics_report_missing(struct log_dirs *d, bool has_all_brokers)
 {
-	struct arena *a = &d->run->arena;
-	struct str *names = arena_array(a, d->topic_count + 1, sizeof(*names));
-	struct metadata_response *metadata;
-	struct err err = {0};
-	size_t count = 0;
+	for (int32_t i = 0; i < d->metadata->topics_count; i++) {
+		const struct metadata_response_topic *t = &d->metadata->topics[i];
+		const struct str *name =
+			bsearch(&t->name, d->topics, d->topic_count, sizeof(*name), str_order);
 
-	for (size_t i = 0; i < d->topic_count; i++)
-		if (!d->has_replica[i])
-			names[count++] = d->topics[i];
-	if (count == 0)
-		return;
-	if (admin_metadata(c, names, count, a, &metadata, &err) < 0) {
-		print_error("%s: cannot look up the topics for which no replica was found: %s\n",
-			    d->run->name, err_message(&err));
-		return;
-	}
-	for (int32_t i = 0; i < metadata->topics_count; i++) {
-		const struct metadata_response_topic *t = &metadata->topics[i];
-
+		if (!name || d->has_replica[name - d->topics])
+			continue;
 		if (t->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
 			print_error("%s: topic %.*s does not exist\n", d->run->name,
 				    STR(t->name));
@@ -407,11 +400,22 @@ static void calls_print(struct log_dirs *d, struct call *const *calls, const int
 	}
 }
 
+/* A request must name partitions. Those of a hidden or deleted topic are unknown, but a broker may
+ * have replicas of them. */
+static bool topics_have_metadata(const struct log_dirs *d)
+{
+	for (int32_t i = 0; i < d->metadata->topics_count; i++)
+		if (d->metadata->topics[i].error_code != KERR_NONE)
+			return false;
+	return d->topic_count > 0;
+}
+
 /* Unavailable brokers are named and left out, where Apache's tool fails. */
 static int log_dirs_ask(struct log_dirs *d, struct client *c, int32_t *ids, size_t count,
 			struct err *err)
 {
 	struct call **calls = arena_array(&d->run->arena, count + 1, sizeof(struct call *));
+	struct call call = admin_log_dirs_call(-1);
 	struct admin_batch batch;
 	size_t kept = 0;
 	int rc = 0;
@@ -419,8 +423,12 @@ static int log_dirs_ask(struct log_dirs *d, struct client *c, int32_t *ids, size
 	if (d->format == OUTPUT_TEXT)
 		output_say("Querying brokers for log directories information\n");
 	admin_batch_init(&batch, c, !d->run->is_apache);
-	for (size_t i = 0; i < count; i++)
-		calls[i] = admin_batch_add(&batch, admin_log_dirs_call(ids[i]));
+	if (topics_have_metadata(d))
+		call.request = admin_log_dirs_request_topics(&batch.arena, d->metadata);
+	for (size_t i = 0; i < count; i++) {
+		call.target = TO_NODE(ids[i]);
+		calls[i] = admin_batch_add(&batch, call);
+	}
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		bool has_others = kept > 0 || i + 1 < count;
 
@@ -477,12 +485,12 @@ static int log_dirs_run(struct run *run, void *data)
 	topics_parse(&d, args->topics ? args->topics : "");
 	rc = connect_admin(&connection, &args->cluster, &err);
 	if (rc == 0)
-		rc = brokers_find(run, connection.client, args->brokers ? args->brokers : "", &ids,
+		rc = brokers_find(&d, connection.client, args->brokers ? args->brokers : "", &ids,
 				  &count, &err);
 	if (rc == 0)
 		rc = log_dirs_ask(&d, connection.client, ids, count, &err);
 	if (rc == 0)
-		topics_report_missing(&d, connection.client, !args->brokers || !*args->brokers);
+		topics_report_missing(&d, !args->brokers || !*args->brokers);
 	connect_close(&connection);
 	if (rc < 0)
 		return log_dirs_failure(run, &err);

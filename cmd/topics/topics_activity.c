@@ -117,7 +117,7 @@ static int activity_read_sizes(struct activity *a, struct topic_sizes *sizes, st
 static int activity_read(struct activity *a, struct err *err)
 {
 	struct topics *t = a->t;
-	struct topic_sizes *sizes = topics_sizes_start(t);
+	struct topic_sizes *sizes = topics_sizes_start(t, a->names->items, a->names->count);
 
 	/* The leaders are looked up while the groups are read. */
 	for (size_t i = 0; i < a->names->count; i++) {

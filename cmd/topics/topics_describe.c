@@ -455,7 +455,7 @@ static int describe_read(struct description *d, const struct str *names, struct 
 	describe_start_pages(d);
 	admin_configs_start(&configs, d->batch, &query);
 	if (d->t->args->sizes)
-		sizes = topics_sizes_start(d->t);
+		sizes = topics_sizes_start(d->t, names, d->count);
 	reassignments = admin_batch_add(d->batch, reassignments_call(&d->run->arena));
 
 	for (size_t i = 0; rc == 0 && i < d->page_count; i++)

@@ -154,7 +154,7 @@ MUST_USE int topics_outcome(struct topics *t, struct err *err);
 struct topic_sizes;
 
 /* Asks every broker, after the topics were matched. */
-struct topic_sizes *topics_sizes_start(struct topics *t);
+struct topic_sizes *topics_sizes_start(struct topics *t, const struct str *names, size_t count);
 /* What partitions take on the disks of all brokers together. E_* when no broker could tell;
  * otherwise each broker or directory that failed is reported, and sets `is_partial`. */
 MUST_USE int topics_sizes_read(struct topics *t, struct topic_sizes *s, struct err *err);

@@ -97,7 +97,7 @@ static int list_details(struct topics *t, const struct topic_names *names, struc
 	int rc = 0;
 
 	if (t->args->sizes) {
-		sizes = topics_sizes_start(t);
+		sizes = topics_sizes_start(t, names->items, names->count);
 		rc = topics_sizes_read(t, sizes, err);
 	}
 	if (rc < 0 || (names->count == 0 && t->format == OUTPUT_JSON))

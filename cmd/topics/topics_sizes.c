@@ -10,6 +10,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* Beyond this, sending the names to every broker saves little over requesting all replicas. */
+#define NAMED_TOPICS_MAX 1000
+
 struct topic_size {
 	struct str topic;
 	int32_t partition;
@@ -77,15 +80,41 @@ static void sizes_merge(struct topic_sizes *s)
 	s->count = kept;
 }
 
-struct topic_sizes *topics_sizes_start(struct topics *t)
+static const struct describe_log_dirs_request *sizes_request(struct topics *t,
+							     const struct str *names, size_t count)
+{
+	struct metadata_response selected = {
+		.topics = arena_array(t->arena, count, sizeof(*selected.topics))};
+
+	for (size_t i = 0; i < count; i++) {
+		const struct metadata_response_topic *topic =
+			metadata_index_topic(&t->metadata, names[i]);
+
+		if (topic)
+			selected.topics[selected.topics_count++] = *topic;
+	}
+
+	struct describe_log_dirs_request *request =
+		admin_log_dirs_request_topics(t->arena, &selected);
+
+	request->include_damage = request->include_tiers = true;
+	return request;
+}
+
+struct topic_sizes *topics_sizes_start(struct topics *t, const struct str *names, size_t count)
 {
 	const struct metadata_response *m = t->metadata.response;
 	struct topic_sizes *s = arena_zalloc(t->arena, sizeof(*s));
+	struct call call = tiers_call(-1);
 
+	if (count <= NAMED_TOPICS_MAX)
+		call.request = sizes_request(t, names, count);
 	s->metadata = &t->metadata;
 	s->calls = arena_array(t->arena, (size_t)m->brokers_count + 1, sizeof(struct call *));
-	for (int32_t i = 0; i < m->brokers_count; i++)
-		s->calls[i] = admin_batch_add(&t->batch, tiers_call(m->brokers[i].node_id));
+	for (int32_t i = 0; i < m->brokers_count; i++) {
+		call.target = TO_NODE(m->brokers[i].node_id);
+		s->calls[i] = admin_batch_add(&t->batch, call);
+	}
 	return s;
 }
 

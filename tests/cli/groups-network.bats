@@ -23,8 +23,12 @@ scenario()
 	scenario round_trips
 }
 
-@test "groups: a named group's download does not grow with other topics and their ACLs" {
-	scenario bytes_of_a_named_group
+@test "the download for a named topic or group does not grow with unrelated ones" {
+	python3 -B "$BATS_TEST_DIRNAME/download_size.py" 3>&-
+}
+
+@test "the terminal summaries of 2,000 groups are complete 300 ms away" {
+	scenario distant_summaries
 }
 
 @test "groups and wait find no fault in a healthy cluster 600 ms away" {

@@ -11,6 +11,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from distant_cluster import DistantCluster
+from harness import execute
 from slow_link import SlowLink
 
 NAMES = [f"g{i}" for i in range(60)]
@@ -61,26 +62,22 @@ class Groups(unittest.TestCase):
             self.run_all([f"groups {command} {groups}"])
             self.assertLess(self.link.round_trips, 20, command)
 
-    def test_bytes_of_a_named_group(self):
-        def download(verb):
-            self.link.bytes_down = 0
-            [done] = self.run_all([f"groups {verb} g0 --json"])
-            self.assertIn("ACLs may hide", done.stderr)
-            return self.link.bytes_down
+    def at_terminal(self, command):
+        line = f"{self.cluster.binary} {command} {self.cluster.options('SASL_SSL')}"
+        return execute("script", "-qec", line, "/dev/null", cwd=self.cluster.directory,
+                       env=self.cluster.env | {"NO_COLOR": "1"}).stdout
 
-        def grow(first, end):
-            topics = " ".join(f"--topic another-team.{i}" for i in range(first, end))
-            self.cluster.near(f"acls add {topics} --allow-principal User:ANONYMOUS")
-            # A broker that has the topics has the earlier ACLs too.
-            self.cluster.near(f"topics create {topics} --replica-assignment 1 --wait")
-
-        self.cluster.near("acls add --topic secret --deny-principal User:ANONYMOUS")
-        grow(0, 20)
-        small = {verb: download(verb) for verb in ("describe", "peek")}
-        grow(20, 200)
-        for verb, size in small.items():
-            # The number of connections varies, and each begins with ApiVersions.
-            self.assertLess(download(verb), size + 2000, verb)
+    def test_distant_summaries(self):
+        groups = " ".join(f"--group many{i}" for i in range(2000))
+        self.cluster.near(f"groups reset {groups} --topic t --to-earliest --execute")
+        self.cluster.near("producer t", "record\n")
+        self.link.rtt_ms = 300
+        with ThreadPoolExecutor() as pool:
+            topic, listed = pool.map(self.at_terminal, ["topics describe t", "groups list"])
+        self.assertIn("g0 (Empty, lag 1)", topic)
+        self.assertNotIn("unknown", topic)
+        self.assertEqual(sum(row.split()[-3:] == ["0", "1", "t"] for row in listed.splitlines()),
+                         2000 + len(NAMES))
 
     def test_distant(self):
         self.link.rtt_ms = 600

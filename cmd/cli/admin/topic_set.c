@@ -2,11 +2,12 @@
 #include "cmd/cli/output.h"
 
 #include "client/admin/admin.h"
+#include "client/denials.h"
 #include "cluster/state.h"
 
 #include <stdlib.h>
 
-/* Gives the arguments as distinct names, or NULL if one of them needs the list of all topics. */
+/* Gives the arguments as distinct names, or NULL if one of them may be a pattern. */
 static int set_literals(const struct topic_set *s, struct str **out, size_t *count, struct err *err)
 {
 	const struct opt_list *args = &s->query.args;
@@ -25,6 +26,42 @@ static int set_literals(const struct topic_set *s, struct str **out, size_t *cou
 	*out = needs_list ? NULL : names;
 	*count = needs_list ? 0 : names_sort_unique(names, args->count);
 	return 0;
+}
+
+/* Whether an argument that is the name of a topic selects only that topic, despite its periods. */
+static bool set_prefers_names(const struct topic_set *s)
+{
+	return s->query.names != NAME_AS_PATTERN ||
+	       (s->query.purpose != PURPOSE_READ && !s->query.keeps_periods);
+}
+
+/* For arguments that may be patterns: lists all topics, unless each is the name of one. */
+static int set_look_up(const struct topic_set *s, struct client *client,
+		       struct metadata_response **out, struct err *err)
+{
+	const struct opt_list *args = &s->query.args;
+	struct arena *arena = &s->run->arena;
+	struct str *names = arena_array(arena, args->count + 1, sizeof(*names));
+	bool are_names = args->count > 0 && !s->query.lists_all && set_prefers_names(s);
+
+	for (unsigned i = 0; i < args->count; i++) {
+		names[i] = str_of(args->items[i]);
+		are_names &= filter_is_name(args->items[i]);
+	}
+	if (are_names) {
+		size_t count = names_sort_unique(names, args->count);
+
+		denials_begin_probe();
+
+		int rc = admin_metadata(client, names, count, arena, out, err);
+
+		denials_end_probe();
+		if (rc < 0)
+			return rc;
+		for (int32_t i = 0; i < (*out)->topics_count; i++)
+			are_names &= (*out)->topics[i].error_code == KERR_NONE;
+	}
+	return are_names ? 0 : admin_metadata(client, NULL, 0, arena, out, err);
 }
 
 static bool set_admits(const struct topic_set *s, const struct metadata_response_topic *t,
@@ -51,7 +88,7 @@ static int set_match(struct topic_set *s, unsigned index, bool *is_selected, str
 	enum topic_purpose purpose = s->query.keeps_periods ? PURPOSE_READ : s->query.purpose;
 	bool is_found = false;
 
-	if (purpose != PURPOSE_READ || s->query.names != NAME_AS_PATTERN)
+	if (set_prefers_names(s))
 		named = metadata_index_topic(&s->metadata, str_of(arg));
 	if (named || (s->query.names == NAME_AS_FOR_CHANGE && filter_is_name(arg)))
 		purpose = MAX(purpose, PURPOSE_CHANGE);
@@ -140,8 +177,10 @@ int topic_set_select(struct topic_set *s, struct run *run, struct client *client
 
 	int rc = set_literals(s, &literals, &count, err);
 
-	if (rc == 0)
+	if (rc == 0 && literals)
 		rc = admin_metadata(client, literals, count, &run->arena, &metadata, err);
+	else if (rc == 0)
+		rc = set_look_up(s, client, &metadata, err);
 	if (rc != 0)
 		return rc;
 	s->metadata = metadata_index_of(&run->arena, metadata);

@@ -33,6 +33,27 @@ admin_log_dirs_request(struct arena *arena, const struct position *partitions, s
 	return request;
 }
 
+struct describe_log_dirs_request *
+admin_log_dirs_request_topics(struct arena *arena, const struct metadata_response *metadata)
+{
+	struct describe_log_dirs_request *request = WIRE_NEW(arena, describe_log_dirs_request);
+
+	request->topics_count = metadata->topics_count;
+	request->topics = WIRE_ARRAY(arena, describe_log_dirs_request_describable_log_dir_topic,
+				     request->topics_count);
+	for (int32_t i = 0; i < request->topics_count; i++) {
+		const struct metadata_response_topic *t = &metadata->topics[i];
+		int32_t *indexes = arena_array(arena, (size_t)t->partitions_count, sizeof(int32_t));
+
+		for (int32_t p = 0; p < t->partitions_count; p++)
+			indexes[p] = t->partitions[p].partition_index;
+		request->topics[i].topic = t->name;
+		request->topics[i].partitions = indexes;
+		request->topics[i].partitions_count = t->partitions_count;
+	}
+	return request;
+}
+
 int admin_log_dirs_error_code(const struct call *call)
 {
 	const struct describe_log_dirs_response *response = call->response;

@@ -12,6 +12,9 @@ struct call admin_log_dirs_call(int32_t broker_id);
  * `arena` and borrows the topic names. */
 const struct describe_log_dirs_request *
 admin_log_dirs_request(struct arena *arena, const struct position *partitions, size_t count);
+/* The same for all partitions of the topics in `metadata`. */
+struct describe_log_dirs_request *
+admin_log_dirs_request_topics(struct arena *arena, const struct metadata_response *metadata);
 
 /* Of a call that has a response: why the broker has refused it, or KERR_NONE. */
 int admin_log_dirs_error_code(const struct call *call);

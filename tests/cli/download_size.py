@@ -1,0 +1,97 @@
+"""Commands about named topics and groups download as much from a cluster ten times as large."""
+
+import os
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
+from distant_cluster import DistantCluster
+from slow_link import SlowLink
+
+CONFIGS = {"offsets.topic.replication.factor": 1,
+           "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+           "allow.everyone.if.no.acl.found": "true"}
+# The number of connections varies, and each begins with ApiVersions.
+TOLERANCE_BYTES = 5000
+# With such names, any list of the unrelated resources exceeds the tolerance.
+UNRELATED = "x" * 200
+
+FINDS_GROUPS = "no request returns the groups of a topic"
+FINDS_HIDDEN = "searches all ACLs for topics whose offsets are hidden"
+# Each command, and the reason if its download grows.
+COMMANDS = {
+    "topics create new --replica-assignment 1 --wait": None,
+    "topics alter new --partitions 2": None,
+    "topics alter new --config retention.ms=999999999": None,
+    "topics delete new": None,
+    "topics delete t --dry-run": FINDS_GROUPS,
+    "topics list t": None,
+    "topics list t --sizes": None,
+    "topics describe t": None,
+    "topics describe t --sizes": None,
+    "topics describe t.1": None,
+    "configs describe --topic t": None,
+    "configs set --topic t retention.ms=999999999": None,
+    "configs describe --group g": "lists groups and config resources to detect an unknown name",
+    "acls list --topic t": None,
+    "offsets t": None,
+    "offsets t.1": "a period makes the name a pattern",
+    "log-dirs --topic-list t": None,
+    "producer t": None,
+    "consumer t --from-beginning --exit": None,
+    "consumer t --tail 1": None,
+    "consumer t --group g --exit": None,
+    "wait --topic t": None,
+    "reassign --topic t --replication-factor 2 --dry-run": "balances the load of all topics",
+    "elect --election-type preferred --topic t --partition 0": None,
+    "groups describe g": None,
+    "groups peek g": None,
+    "groups list --topic t": FINDS_GROUPS,
+    "wait --group g --caught-up": FINDS_HIDDEN,
+    "groups reset g --topic t --to-earliest --execute": None,
+    "groups reset g --all-topics --to-earliest --execute": FINDS_HIDDEN,
+    "groups delete g": FINDS_HIDDEN,
+}
+
+
+class DownloadSize(unittest.TestCase):
+    def setUp(self):
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        self.link = self.enterContext(SlowLink())
+        self.cluster = self.enterContext(
+            DistantCluster(os.environ["KAVKA_BIN"], self.link, directory, CONFIGS))
+        self.cluster.near("acls add --topic secret --deny-principal User:ANONYMOUS")
+        self.cluster.near("topics create t t.1 --replica-assignment 1 --wait")
+
+    def add_unrelated(self, numbers):
+        topics = " ".join(f"--topic {UNRELATED}{i}" for i in numbers)
+        groups = topics.replace("--topic", "--group")
+        self.cluster.near(f"acls add {topics} {groups} --allow-principal User:ANONYMOUS")
+        # A broker that has the topics has the earlier ACLs too.
+        self.cluster.near(f"topics create {topics} --replica-assignment 1 --wait")
+        self.cluster.near(f"groups reset {groups} --topic {UNRELATED}0 --to-earliest --execute")
+
+    def downloads(self):
+        self.cluster.near("groups reset g --topic t --to-earliest --execute")
+        sizes = {}
+        for command in COMMANDS:
+            self.link.bytes_down = 0
+            with self.subTest(command):
+                self.cluster.run(f"{command} {self.cluster.options()}", "record\n")
+            sizes[command] = self.link.bytes_down
+        return sizes
+
+    def test_growth(self):
+        self.add_unrelated(range(6))
+        small = self.downloads()
+        self.add_unrelated(range(6, 60))
+        for command, size in self.downloads().items():
+            with self.subTest(command):
+                self.assertEqual(size > small[command] + TOLERANCE_BYTES, bool(COMMANDS[command]),
+                                 f"{command}: {small[command]} bytes, then {size}")
+
+
+if __name__ == "__main__":
+    unittest.main()
