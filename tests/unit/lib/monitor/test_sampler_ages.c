@@ -42,6 +42,9 @@ static int sample(struct sampler *s)
 {
 	int count = 0;
 
+	/* As in sampler_start(). */
+	s->into->at_us = clock_mono_us();
+	s->is_slow = true;
 	s->ages->started_ms = 0;
 	sampler_take_ages(s);
 	assert_int_equal(client_wait(s->client, peek_has_ended, s, -1), 0);
