@@ -142,8 +142,10 @@ static const struct describe_configs_response_result *broker_describe(struct con
 	const struct client_broker *brokers;
 	struct err ignored = {0};
 
-	if (client_refresh_wait(c->client, &ignored) < 0 ||
-	    client_brokers(c->client, &brokers) == 0)
+	if (client_brokers(c->client, &brokers) == 0 &&
+	    client_refresh_wait(c->client, &ignored) < 0)
+		return &none;
+	if (client_brokers(c->client, &brokers) == 0)
 		return &none;
 
 	struct str id = str_of(arena_printf(c->arena, "%d", brokers[0].id));
