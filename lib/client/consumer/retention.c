@@ -26,8 +26,8 @@
 #define COMMIT_OFFSETS_MAX 1000
 /* For each request's worth of offsets. Leaves time to leave the group after a signal. */
 #define TIMEOUT_MS 3000
-/* For reading the broker's retention, on a connection that has just answered. */
-#define PROBE_TIMEOUT_MS 500
+/* For reading the broker's retention. Expiry closes the connection, which unblocks the commit. */
+#define PROBE_TIMEOUT_MS (TIMEOUT_MS / 2)
 /* Transaction markers follow their commit within milliseconds. */
 #define BACKOFF_MS_MIN 5
 #define BACKOFF_MS_MAX 200
@@ -203,6 +203,8 @@ static int retention_probe_broker(struct retention *r)
 	const int rc = retention_call(r);
 	const struct describe_configs_response *response = r->call.response;
 
+	/* An unanswered probe must not use up the time of the commit. */
+	r->deadline_ms = client_now(r->consumer->client) + TIMEOUT_MS;
 	r->broker_ms = 0;
 	if (rc == 0 && response->results_count == 1) {
 		const struct str value = admin_configs_value(response->results, key);
