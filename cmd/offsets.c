@@ -45,7 +45,8 @@ static const struct opt offsets_opts[] = {
 	{"partitions", OPT_STRING, AT(partitions), .arg = "partition ids",
 	 .summary = "Only these partitions, such as 0,1",
 	 .help = "A comma-separated list of partitions to include."},
-	{"topic-partitions", OPT_STRING, AT(topic_partitions), .arg = "list",
+	{"topic-partitions", OPT_STRING, AT(topic_partitions),
+	 .arg = "list",
 	 .summary = "Topics with partitions, such as a:1,b:0-3",
 	 .help = "Topics with their partitions: a single partition, a range (end exclusive), or "
 		 "all, as in a:1,b:0-3,c,d:5-,e:-3."},

@@ -87,7 +87,8 @@ static const struct opt_group cat_opt_groups[] = {
 	{"Tiered storage", "topic-id broker-config"},
 	{"Record formatting", "json format pretty output null"},
 	{"CSV output", CSV_OUTPUT_OPT_NAMES},
-	{"Deserialization and schemas", DECODING_OPT_NAMES " value-deserializer key-deserializer"},
+	{"Deserialization and schemas",
+	 DECODING_OPT_NAMES " value-deserializer key-deserializer"},
 	{"Message formatters (as in Apache's tool)", "formatter formatter-property"},
 	{0},
 };

@@ -561,8 +561,8 @@ static int consuming_print_partial(struct consuming *k, struct err *err)
  * error of printing. */
 static int consuming_conclude(struct consuming *k, int rc, struct err *err)
 {
-	bool is_partial =
-		rc == E_INTERRUPTED && signals_number() == SIGINT && k->has_begun && !k->exec;
+	bool is_partial = rc == E_INTERRUPTED && signals_number() == SIGINT && k->has_begun &&
+			  !k->exec;
 	/* --timeout-ms may end the wait for an --until that lies ahead. */
 	bool has_ended = rc == 0 || (k->is_idle && !k->plan.is_snapshot);
 	struct err print_err = {0};

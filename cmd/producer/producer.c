@@ -85,7 +85,8 @@ static const struct opt producer_opts[] = {
 	 .help = "Send this value as one record instead of reading standard input; may be "
 		 "repeated."},
 	{"key-delimiter", OPT_STRING, AT(key_delimiter), .arg = "text", .brief = 'K',
-	 .flags = OPT_OWN, .summary = "The separator between key and value",
+	 .flags = OPT_OWN,
+	 .summary = "The separator between key and value",
 	 .help = "Split each line into key and value at this delimiter (\\t is a tab); short for "
 		 "the properties parse.key and key.separator."},
 	{"key-field", OPT_STRING, AT(key_field), .arg = "path", .flags = OPT_OWN,
@@ -112,8 +113,8 @@ static const struct opt producer_opts[] = {
 		 "JSON object of each row; file sends all input unchanged as one record."},
 	{"key-column", OPT_STRING, AT(key_column), .arg = "name", .flags = OPT_OWN,
 	 .help = "Send this CSV column as the key instead of as a field of the value."},
-	{"keep-key-column", OPT_FLAG, AT(keeps_key_column), .flags = OPT_OWN, .needs = "key-column",
-	 .help = "Keep the key's column in the value too."},
+	{"keep-key-column", OPT_FLAG, AT(keeps_key_column), .flags = OPT_OWN,
+	 .needs = "key-column", .help = "Keep the key's column in the value too."},
 	{"columns", OPT_STRING, AT(columns), .arg = "names", .flags = OPT_OWN,
 	 .help = "The column names, separated by commas, for CSV without a header row."},
 	{"column-type", OPT_LIST, AT(column_types), .arg = "[name=]type", .flags = OPT_OWN,
@@ -147,7 +148,8 @@ static const struct opt producer_opts[] = {
 	 .help = "Print the records, before serialization, instead of sending them, and warn "
 		 "of those that their schema would refuse."},
 	{"file", OPT_LIST, AT(files), .arg = "file", .complete = COMPLETE_FILE, .brief = 'f',
-	 .flags = OPT_OWN, .summary = "Send this file as one record",
+	 .flags = OPT_OWN,
+	 .summary = "Send this file as one record",
 	 .help = "Send this file as one record instead of reading standard input; may be "
 		 "repeated."},
 	{"tombstone", OPT_FLAG, AT(tombstone), .brief = 'Z', .flags = OPT_OWN,
