@@ -119,23 +119,16 @@ const struct command cmd_elect = {
 	.opt_groups = elect_opt_groups,
 };
 
-struct elect_item {
-	struct str topic;
-	int32_t partition;
-};
-
 struct election {
 	struct run *run;
 	enum output_format format;
 	bool is_unclean, is_dry_run;
-	struct elect_item *items; /* NULL: all */
+	struct topic_partition *items; /* NULL: all */
 	size_t count;
 	struct grid grid;
 };
 
 /* ---- What is to be elected ---------------------------------------------------------------- */
-
-ASSERT_TOPIC_PARTITION(struct elect_item);
 
 static int file_items(struct election *e, const json_t *json, struct err *err)
 {
@@ -505,7 +498,8 @@ static int elect_run(struct run *run, void *data)
 		rc = file_read(&e, args->file, &err);
 	} else if (args->topic) {
 		e.items = arena_array(&run->arena, 1, sizeof(*e.items));
-		e.items[0] = (struct elect_item){str_of(args->topic), (int32_t)args->partition};
+		e.items[0] =
+			(struct topic_partition){str_of(args->topic), (int32_t)args->partition};
 		e.count = 1;
 	}
 	args->cluster.zookeeper_route = ZOOKEEPER_TO_CONTROLLER_WITH_BROKERS;

@@ -176,7 +176,7 @@ void groups_print_offsets(struct arena *a, const struct group_view *g, bool verb
 	table_print(&t, TABLE_LINE_FIRST);
 }
 
-const char *group_assignment_text(struct arena *a, const struct group_assignment *items,
+const char *group_assignment_text(struct arena *a, const struct topic_partition *items,
 				  unsigned count)
 {
 	struct out out;

@@ -92,7 +92,7 @@ void groups_json_old_offset(struct json_out *j, int64_t offset);
 void streams_print_reset(struct arena *a, const struct reset_row *rows, unsigned count);
 
 /* "a:0,1;b:2", "-" if empty. */
-const char *group_assignment_text(struct arena *a, const struct group_assignment *items,
+const char *group_assignment_text(struct arena *a, const struct topic_partition *items,
 				  unsigned count);
 
 /* The tables of groups_print_list_table() and groups_print_table(), not yet printed. */

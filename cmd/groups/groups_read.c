@@ -400,7 +400,7 @@ static void view_add_partitions(struct groups *g, struct group_view *view)
 	view->partitions = rows = arena_array(g->arena, max + 1, sizeof(*rows));
 	for (unsigned i = 0; i < owner_count; i++) {
 		for (unsigned n = 0; n < order[i]->assignment_count; n++) {
-			const struct group_assignment *a = &order[i]->assignment[n];
+			const struct topic_partition *a = &order[i]->assignment[n];
 			const struct position *p = group_view_offset(view, a->topic, a->partition);
 
 			rows[view->partition_count++] =

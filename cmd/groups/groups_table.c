@@ -26,7 +26,7 @@ static void json_epoch(struct json_out *j, const char *key, int32_t epoch)
 }
 
 static void json_assignment(struct json_out *j, const char *key,
-			    const struct group_assignment *items, unsigned count)
+			    const struct topic_partition *items, unsigned count)
 {
 	json_out_open(j, key, '[');
 	for (unsigned i = 0; i < count; i++) {

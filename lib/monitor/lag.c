@@ -35,7 +35,7 @@ size_t lag_partitions(const struct group_view *view, lag_partition_count_fn part
 		const struct group_member *m = &view->members[i];
 
 		for (unsigned n = 0; n < m->assignment_count; n++) {
-			const struct group_assignment *at = &m->assignment[n];
+			const struct topic_partition *at = &m->assignment[n];
 
 			if (bsearch(&at->topic, topics, topic_count, sizeof(*topics), str_order))
 				all[count++] = (struct position){.topic = at->topic,

@@ -265,7 +265,7 @@ static void json_assignments(struct json_out *j, const struct top_group *g)
 		json_out_str(j, "host", m->host);
 		json_out_open(j, "partitions", '[');
 		for (int32_t n = 0; n < m->partition_count; n++) {
-			const struct top_assigned *at = &m->assigned[n];
+			const struct topic_partition *at = &m->assigned[n];
 			const struct top_group_partition *p =
 				group_partition(g, at->topic, at->partition);
 

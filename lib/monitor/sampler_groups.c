@@ -16,7 +16,7 @@ struct broker_groups {
 
 static struct top_member member_of(struct arena *a, const struct group_member *from)
 {
-	struct top_assigned *assigned =
+	struct topic_partition *assigned =
 		arena_array(a, from->assignment_count + 1, sizeof(*assigned));
 	struct str host = from->host;
 
@@ -24,8 +24,8 @@ static struct top_member member_of(struct arena *a, const struct group_member *f
 	if (host.len > 0 && host.data[0] == '/')
 		host = (struct str){host.data + 1, host.len - 1};
 	for (unsigned i = 0; i < from->assignment_count; i++)
-		assigned[i] = (struct top_assigned){str_dup(a, from->assignment[i].topic),
-						    from->assignment[i].partition};
+		assigned[i] = (struct topic_partition){str_dup(a, from->assignment[i].topic),
+						       from->assignment[i].partition};
 	return (struct top_member){
 		.id = str_dup(a, from->id),
 		.client_id = str_dup(a, from->client_id),
@@ -64,7 +64,7 @@ static void group_add_partitions(struct sampler *s, const struct group_view *vie
 		};
 	}
 	for (int32_t m = 0; m < g->member_count; m++) {
-		const struct top_assigned *assigned = g->members[m].assigned;
+		const struct topic_partition *assigned = g->members[m].assigned;
 
 		for (int32_t i = 0; i < g->members[m].partition_count; i++) {
 			struct top_group_partition *p =

@@ -15,6 +15,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/topic_partition.h"
 #include "base/uuid.h"
 #include "cluster/fact.h"
 #include "cluster/partition_state.h"
@@ -87,15 +88,9 @@ struct top_topic {
 	struct history *history;
 };
 
-/* A partition that a member reads. Members of a share group read the same ones. */
-struct top_assigned {
-	struct str topic;
-	int32_t partition;
-};
-
 struct top_member {
 	struct str id, client_id, host;
-	struct top_assigned *assigned;
+	struct topic_partition *assigned; /* members of a share group read the same ones */
 	int32_t partition_count;
 };
 

@@ -36,7 +36,7 @@ bool group_view_reads_topics(const struct group_view *view)
 /* ---- Assignments -------------------------------------------------------------------------- */
 
 struct assignment_list {
-	struct group_assignment *items;
+	struct topic_partition *items;
 	unsigned count, cap;
 };
 
@@ -45,18 +45,16 @@ static void assignment_add(struct arena *a, struct assignment_list *to, struct s
 {
 	for (int32_t i = 0; i < count; i++) {
 		if (to->count == to->cap) {
-			const struct group_assignment *old = to->items;
+			const struct topic_partition *old = to->items;
 
 			to->cap = 2 * to->cap + (unsigned)count;
 			to->items = arena_array(a, to->cap, sizeof(*old));
 			if (old)
 				memcpy(to->items, old, to->count * sizeof(*old));
 		}
-		to->items[to->count++] = (struct group_assignment){topic, partitions[i]};
+		to->items[to->count++] = (struct topic_partition){topic, partitions[i]};
 	}
 }
-
-ASSERT_TOPIC_PARTITION(struct group_assignment);
 
 static void assignment_sort(struct assignment_list *list)
 {

@@ -3,6 +3,7 @@
 #ifndef KAVKA_CLIENT_ADMIN_ADMIN_GROUP_VIEW_H
 #define KAVKA_CLIENT_ADMIN_ADMIN_GROUP_VIEW_H
 
+#include "base/topic_partition.h"
 #include "client/consumer/consumer.h"
 
 /* GroupType.java */
@@ -26,11 +27,6 @@ const char *group_type_name(enum group_type type);
 /* Ignores letter case. Brokers before 3.8 report no type, which means classic. */
 enum group_type group_type_parse(struct str name);
 
-struct group_assignment {
-	struct str topic;
-	int32_t partition;
-};
-
 /* What a member of a streams group runs: partitions of one subtopology. */
 struct group_task {
 	const char *role; /* "ACTIVE", "STANDBY", "WARMUP" */
@@ -40,10 +36,10 @@ struct group_task {
 };
 
 struct group_member {
-	struct str id, instance_id, client_id, host;        /* instance_id may be null */
-	const struct str *topics;                           /* subscribed to by name */
-	const struct group_assignment *assignment, *target; /* sorted by topic, partition */
-	const struct group_assignment *owned; /* classic groups: when the member joined */
+	struct str id, instance_id, client_id, host;       /* instance_id may be null */
+	const struct str *topics;                          /* subscribed to by name */
+	const struct topic_partition *assignment, *target; /* sorted by topic, partition */
+	const struct topic_partition *owned; /* classic groups: when the member joined */
 	unsigned topic_count, assignment_count, target_count, owned_count;
 	int32_t current_epoch, target_epoch; /* -1: none */
 	bool is_classic;

@@ -12,6 +12,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/topic_partition.h"
 
 #include <stdbool.h>
 
@@ -37,10 +38,7 @@ struct assign_member {
 	struct str id, instance_id;	/* instance_id: null for dynamic members */
 	struct str *topics;		/* subscribed */
 	size_t topic_count;
-	struct {
-		struct str topic;
-		int32_t partition;
-	} *owned;			/* as the member claims, at `generation` */
+	struct topic_partition *owned;	/* as the member claims, at `generation` */
 	size_t owned_count;
 	int32_t generation;		/* -1: none */
 	/* result, in the arena, ordered by topic and partition */

@@ -89,7 +89,7 @@ static void test_under_replicated(void **state)
 
 static void test_group_offsets(void **state)
 {
-	const struct group_assignment assignment[] = {{STR_LIT("foo"), 0}};
+	const struct topic_partition assignment[] = {{STR_LIT("foo"), 0}};
 	const struct group_member member = {
 		.id = STR_LIT("console-consumer-1234"), .client_id = STR_LIT("console-consumer"),
 		.host = STR_LIT("/127.0.0.1"), .assignment = assignment, .assignment_count = 1,
@@ -138,7 +138,7 @@ static void test_group_offsets(void **state)
 
 static void test_share_group(void **state)
 {
-	const struct group_assignment assignment[] = {{STR_LIT("foo"), 0}, {STR_LIT("foo"), 1}};
+	const struct topic_partition assignment[] = {{STR_LIT("foo"), 0}, {STR_LIT("foo"), 1}};
 	const struct group_member member = {.id = STR_LIT("m"),
 					    .client_id = STR_LIT("c"),
 					    .host = STR_LIT("/127.0.0.1"),
@@ -309,7 +309,7 @@ static void test_reset(void **state)
 
 static void test_assignment_text(void **state)
 {
-	const struct group_assignment items[] = {
+	const struct topic_partition items[] = {
 		{STR_LIT("a"), 0}, {STR_LIT("a"), 1}, {STR_LIT("b"), 2}};
 	struct arena a;
 

@@ -12,7 +12,7 @@
 
 static void check_failed_lookup(enum group_type type, unsigned member_count)
 {
-	const struct group_assignment assigned[] = {{STR_LIT("t"), 0}, {STR_LIT("t"), 1}};
+	const struct topic_partition assigned[] = {{STR_LIT("t"), 0}, {STR_LIT("t"), 1}};
 	const struct group_member member = {.assignment = assigned, .assignment_count = 2};
 	struct run run = {.name = "groups"};
 	struct groups g = {.run = &run, .arena = &run.arena};
@@ -116,7 +116,7 @@ static void removed_records_are_counted(void **state)
 static void a_pattern_counts_by_its_assignment(void **state)
 {
 	const struct str named = STR_LIT("named");
-	const struct group_assignment matched = {STR_LIT("matched"), 0};
+	const struct topic_partition matched = {STR_LIT("matched"), 0};
 	const struct group_member member = {
 		.topics = &named, .topic_count = 1, .assignment = &matched, .assignment_count = 1};
 	struct group_view view = {.type = GROUP_CONSUMER, .members = &member, .member_count = 1};
