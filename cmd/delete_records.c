@@ -5,6 +5,7 @@
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/records/ambiguous_time.h"
+#include "cmd/cli/records/place_opt.h"
 #include "cmd/cli/subcommands.h"
 #include "cmd/cli/terminal/confirm.h"
 
@@ -216,13 +217,8 @@ static int before_parse(const struct run *run, const char *text, struct place *o
 		return err_set(err, *text == '-' ? E_USAGE : E_INVALID,
 			       "--before %s is ambiguous: write min for minutes or d for days",
 			       text);
-	if (place_parse(text, clock_wall_ms(), out, NULL) == 0 && out->kind != PLACE_STORED &&
-	    out->kind != PLACE_STOP_TIME)
-		return 0;
-	/* This fails too, but explains what is wrong with a date. */
-	if (place_parse_since(text, clock_wall_ms(), out, err) < 0)
-		return err_add(err, E_INVALID, "--before must be an offset, latest, or a time");
-	return 0;
+	return place_opt_parse(run, "before", text, PLACE_OPT_CHECKS_ZONE | PLACE_OPT_INVALID, out,
+			       err);
 }
 
 /* A partition whose offset cannot be resolved gets an `error`. Fails if all do. */

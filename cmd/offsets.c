@@ -3,18 +3,15 @@
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/records/ambiguous_time.h"
+#include "cmd/cli/records/place_opt.h"
 
-#include "base/clock.h"
 #include "base/java_string.h"
 #include "base/mem.h"
-#include "base/units.h"
 #include "client/admin/admin.h"
 #include "output/json_out.h"
 #include "output/print.h"
 #include "pattern/filter.h"
 #include "range/bounds.h"
-#include "range/place.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -129,14 +126,14 @@ static int parse_time(const struct run *run, const char *text, int64_t *time, st
 	if (end != text && *end == '\0' && errno == 0 && (run->is_apache || *time < 0))
 		return 0;
 	if (!run->is_apache && strpbrk(text, "0123456789")) {
-		int rc = place_parse_time(text, clock_wall_ms(), time, err);
+		int rc = place_opt_parse_time(run, "time", text, PLACE_OPT_INVALID, time, err);
 
-		ambiguous_time_note(run, text);
 		/* A date before 1970 must not become one of the special values. */
 		*time = MAX(*time, 0);
 		return rc;
 	}
-	if (!run->is_apache && place_parse(text, clock_wall_ms(), &place, NULL) == 0 &&
+	if (!run->is_apache &&
+	    place_opt_parse(run, "time", text, PLACE_OPT_ANY, &place, NULL) == 0 &&
 	    place.kind != PLACE_STORED) {
 		*time = place_offset(place, OFFSET_BEGINNING, OFFSET_END, place.value);
 		return 0;

@@ -7,16 +7,13 @@
  * first. */
 #include "cmd/backup/restore_int.h"
 #include "cmd/cli/connection/name_prefix.h"
-#include "cmd/cli/records/ambiguous_time.h"
+#include "cmd/cli/records/place_opt.h"
 
-#include "base/clock.h"
 #include "base/mem.h"
-#include "base/units.h"
 #include "client/admin/admin.h"
 #include "client/admin/rights.h"
 #include "client/guard/guard.h"
 #include "output/print.h"
-#include "range/place.h"
 #include "spec/protect.h"
 #include "wire/crc32c.h"
 
@@ -675,11 +672,10 @@ static int restore_parse_until(struct restore *r, struct err *err)
 	r->until_ms = INT64_MAX;
 	if (!text)
 		return 0;
-	if (place_parse_time(text, clock_wall_ms(), &r->until_ms, err) < 0)
-		return err_add(err, E_USAGE, "--until");
+	if (place_opt_parse_time(r->job.run, "until", text, 0, &r->until_ms, err) < 0)
+		return E_USAGE;
 	output_note(r->job.run, "selecting the records before %s",
 		    job_time_text(&r->job, r->until_ms));
-	ambiguous_time_note(r->job.run, text);
 	return 0;
 }
 

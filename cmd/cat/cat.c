@@ -2,7 +2,7 @@
 #include "cmd/cat/cat_int.h"
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/connection/tiered_store.h"
-#include "cmd/cli/records/ambiguous_time.h"
+#include "cmd/cli/records/place_opt.h"
 
 #include "backup/bucket.h"
 #include "base/clock.h"
@@ -108,26 +108,6 @@ const struct command cmd_cat = {
 	.most_used = "topic partition offset until max-messages json format grep jq value-format "
 		     "broker-config",
 };
-
-/* ---- Places -----------------------------------------------------------------------------------
- */
-
-static int cat_place(struct place *out, const char *text, const char *option, struct err *err)
-{
-	if (!text)
-		return 0;
-
-	int rc = place_parse(text, clock_wall_ms(), out, err);
-
-	if (rc < 0 && out->kind == PLACE_TIME)
-		return err_add(err, E_USAGE, "--%s", option);
-	if (rc < 0 || out->kind == PLACE_STORED || out->kind == PLACE_STOP_TIME)
-		return err_set(err, E_USAGE,
-			       "--%s: invalid offset '%s': expected an offset, beginning, end, -N "
-			       "or @TIME",
-			       option, text);
-	return 0;
-}
 
 /* ---- Directories -------------------------------------------------------------------------------
  */
@@ -432,18 +412,12 @@ static int cat_check(struct cat *c, struct err *err)
 	if (!c->is_committed && strcmp(level, "read_uncommitted") != 0)
 		return err_set(err, E_USAGE,
 			       "--isolation-level must be read_uncommitted or read_committed");
-	if (opt_conflict(c->run, "since", "offset", err) < 0)
+	if (opt_conflict(c->run, "since", "offset", err) < 0 ||
+	    place_opt_parse(c->run, "since", c->args->since, PLACE_OPT_TIME, &c->from, err) < 0 ||
+	    place_opt_parse(c->run, "offset", c->args->offset, 0, &c->from, err) < 0 ||
+	    place_opt_parse(c->run, "until", c->args->until, 0, &c->until, err) < 0)
 		return E_USAGE;
-	if (c->args->since && place_parse_since(c->args->since, clock_wall_ms(), &c->from, err) < 0)
-		return err_add(err, E_USAGE, "--since");
-	rc = cat_place(&c->from, c->args->offset, "offset", err);
-	if (rc == 0)
-		rc = cat_place(&c->until, c->args->until, "until", err);
-	if (rc == 0)
-		rc = time_window_init(&c->times, c->from, c->until, c->args->exact_times, err);
-	ambiguous_time_note(c->run, c->args->since);
-	ambiguous_time_note(c->run, c->args->offset);
-	ambiguous_time_note(c->run, c->args->until);
+	rc = time_window_init(&c->times, c->from, c->until, c->args->exact_times, err);
 
 	const char *empty = place_explain_empty(c->from, c->until, clock_wall_ms());
 

@@ -3,11 +3,11 @@
 #include "cmd/cli/connection/connect_servers.h"
 #include "cmd/cli/connection/name_prefix.h"
 #include "cmd/cli/records/notice.h"
+#include "cmd/cli/records/place_opt.h"
 #include "cmd/consumer/apache.h"
 #include "cmd/consumer/consumer_int.h"
 #include "cmd/consumer/exec.h"
 
-#include "base/clock.h"
 #include "base/rng.h"
 #include "base/units.h"
 
@@ -22,13 +22,13 @@
 
 /* ---- Where to begin and to end ------------------------------------------------------------ */
 
-static int check_offset(struct consumer_args *args, const char *text, struct err *err)
+static int check_offset(const struct run *run, struct consumer_args *args, const char *text,
+			struct err *err)
 {
 	struct place place;
-	struct err why = {0};
 
-	if (place_parse(text, clock_wall_ms(), &place, &why) < 0)
-		return err_set(err, E_USAGE, "--offset: %s", err_message(&why));
+	if (place_opt_parse(run, "offset", text, PLACE_OPT_ANY, &place, err) < 0)
+		return E_USAGE;
 	if (place.kind == PLACE_STOP_TIME && args->stop_ms < 0) {
 		args->stop_ms = place.value;
 		return 0;
@@ -36,25 +36,6 @@ static int check_offset(struct consumer_args *args, const char *text, struct err
 	if (place.kind == PLACE_STOP_TIME || args->from.kind != PLACE_NONE)
 		return err_set(err, E_USAGE, "--offset is given twice");
 	args->from = place;
-	return 0;
-}
-
-static int check_until(struct consumer_args *args, struct err *err)
-{
-	struct err why = {0};
-
-	if (args->is_tail && args->until)
-		return err_set(err, E_USAGE, "--tail cannot be combined with --until");
-	if (!args->until)
-		return 0;
-	if (place_parse(args->until, clock_wall_ms(), &args->end, &why) < 0)
-		return err_set(err, E_USAGE, "--until: %s", err_message(&why));
-	if (args->end.kind == PLACE_STORED || args->end.kind == PLACE_BEGINNING ||
-	    args->end.kind == PLACE_STOP_TIME)
-		return err_set(
-			err, E_USAGE,
-			"--until: invalid offset '%s': expected end, an offset, -N, +N or @TIME",
-			args->until);
 	return 0;
 }
 
@@ -86,17 +67,20 @@ static int check_range(const struct run *run, struct consumer_args *args, struct
 {
 	int rc = opt_conflict(run, "since", "offset from-beginning tail", err);
 
-	if (rc == 0 && args->since &&
-	    place_parse_since(args->since, clock_wall_ms(), &args->from, err) < 0)
-		return err_add(err, E_USAGE, "--since");
+	if (rc == 0)
+		rc = place_opt_parse(run, "since", args->since, PLACE_OPT_TIME, &args->from, err);
 	args->is_tail = opt_given(run, "tail");
 	args->stop_ms = -1;
 	for (unsigned i = 0; rc == 0 && i < args->offsets.count; i++)
-		rc = check_offset(args, args->offsets.items[i], err);
+		rc = check_offset(run, args, args->offsets.items[i], err);
 	if (rc == 0)
-		rc = check_until(args, err);
+		rc = place_opt_parse(run, "until", args->until, 0, &args->end, err);
 	if (rc < 0)
 		return rc;
+	if (args->is_tail && args->until)
+		return err_set(err, E_USAGE, "--tail cannot be combined with --until");
+	if (args->end.kind == PLACE_BEGINNING)
+		return err_set(err, E_USAGE, "--until %s selects no records", args->until);
 	if (args->is_tail && (args->from.kind != PLACE_NONE || args->from_beginning || args->group))
 		return err_set(
 			err, E_USAGE,

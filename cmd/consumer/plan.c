@@ -1,5 +1,4 @@
 #include "cmd/consumer/plan.h"
-#include "cmd/cli/records/ambiguous_time.h"
 #include "cmd/consumer/consumer_int.h"
 
 #include "base/clock.h"
@@ -230,10 +229,6 @@ void consumer_plan_warn(const struct consumer_plan *plan, const struct run *run,
 {
 	const char *empty = args->is_tail || args->follows ? NULL : plan_explain_empty(plan);
 
-	ambiguous_time_note(run, args->since);
-	for (unsigned i = 0; i < args->offsets.count; i++)
-		ambiguous_time_note(run, args->offsets.items[i]);
-	ambiguous_time_note(run, args->until);
 	if (empty)
 		output_note(run, "%s", empty);
 	/* Also with --quiet: the application that owns the group would lose records. */

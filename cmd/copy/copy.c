@@ -6,11 +6,10 @@
 #include "cmd/cli/records/caveats.h"
 #include "cmd/cli/records/decoding.h"
 #include "cmd/cli/records/keep_progress.h"
-#include "cmd/cli/records/ambiguous_time.h"
+#include "cmd/cli/records/place_opt.h"
 #include "cmd/cli/terminal/progress.h"
 #include "cmd/copy/copying.h"
 
-#include "base/clock.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -156,10 +155,6 @@ const struct command cmd_copy = {
 
 static int copy_places(const struct copy_args *args, struct copy_options *o, struct err *err)
 {
-	if (args->offset && place_parse(args->offset, clock_wall_ms(), &o->offset, err) < 0)
-		return err_add(err, E_USAGE, "--offset");
-	if (args->until && place_parse(args->until, clock_wall_ms(), &o->until, err) < 0)
-		return err_add(err, E_USAGE, "--until");
 	if (o->offset.kind == PLACE_STORED && args->no_commit)
 		return err_set(err, E_USAGE, "--offset stored cannot be combined with --no-commit");
 	if (o->offset.kind == PLACE_STOP_TIME && !args->until)
@@ -300,8 +295,9 @@ static int copy_options(struct copy *c, struct err *err)
 		return err->code;
 	if (args->to_origin && args->json)
 		c->format = OUTPUT_JSON;
-	ambiguous_time_note(run, args->offset);
-	ambiguous_time_note(run, args->until);
+	if (place_opt_parse(run, "offset", args->offset, PLACE_OPT_ANY, &o->offset, err) < 0 ||
+	    place_opt_parse(run, "until", args->until, PLACE_OPT_ANY, &o->until, err) < 0)
+		return E_USAGE;
 	return copy_places(args, o, err);
 }
 

@@ -3,6 +3,7 @@
  * --execute commits. A group that fails is reported and dropped from it. */
 #include "cmd/cli/admin/risks.h"
 #include "cmd/cli/records/ambiguous_time.h"
+#include "cmd/cli/records/place_opt.h"
 #include "cmd/groups/groups_int.h"
 #include "cmd/groups/groups_undo.h"
 
@@ -325,7 +326,8 @@ static int reset_parse_time(const struct groups *g, int64_t *time, struct err *e
 	if (g->run->is_apache)
 		return groups_apache_parse_time(g->args, time, err);
 	if (g->args->to_datetime)
-		return place_parse_time(g->args->to_datetime, clock_wall_ms(), time, err);
+		return place_opt_parse_time(g->run, "to-datetime", g->args->to_datetime,
+					    PLACE_OPT_CHECKS_ZONE | PLACE_OPT_INVALID, time, err);
 	rc = duration_parse(g->args->by_duration, &back, err);
 	*time = clock_wall_ms() - back;
 	return rc;
@@ -372,10 +374,9 @@ int reset_parse_target(const struct groups *g, struct place *out, struct err *er
 	const struct groups_args *args = g->args;
 
 	*out = (struct place){.kind = PLACE_NONE};
-	if (args->to && place_parse(args->to, clock_wall_ms(), out, err) < 0)
-		return err_add(err, E_USAGE, "--to");
 	if (args->to || args->from_file)
-		return 0;
+		return place_opt_parse(g->run, "to", args->to,
+				       PLACE_OPT_ANY | PLACE_OPT_CHECKS_ZONE, out, err);
 	if (args->to_datetime || args->by_duration) {
 		out->kind = PLACE_TIME;
 		return reset_parse_time(g, &out->value, err);
@@ -405,26 +406,10 @@ int reset_warn_of_zone(struct groups *g, const struct position *items, size_t co
 		       struct err *err)
 {
 	const char *text = g->args->to ? g->args->to : g->args->to_datetime;
-	struct ambiguous_time time;
-	struct err why = {0};
-	int64_t excess;
 
-	if (g->run->is_apache || !ambiguous_time_parse(g->arena, text, &time) ||
-	    !time.is_future_only_as_utc)
+	if (g->run->is_apache)
 		return 0;
-
-	int rc = ambiguous_time_count_excess(&time, g->client, items, count, &excess, &why);
-
-	if (rc == E_INTERRUPTED)
-		return err_set(err, rc, "%s", err_text(rc));
-	if (rc < 0)
-		ambiguous_time_note(g->run, text);
-	else if (excess > 0)
-		output_warn(g->run,
-			    "%s is read as UTC, lies in the future and skips up to %" PRId64
-			    " more record%s than as local time; %s",
-			    text, excess, excess == 1 ? "" : "s", time.advice);
-	return 0;
+	return ambiguous_time_warn_of_skip(g->run, text, g->client, items, count, err);
 }
 
 int reset_resolve(struct groups *g, struct place to, const struct group_view *group,

@@ -1,6 +1,7 @@
 /* groups --describe --watch: the lag, read again and again. On a terminal the view is redrawn in
  * place, on its alternate screen; elsewhere each look is a block of lines. */
 #include "cmd/groups/groups_watch.h"
+#include "cmd/cli/interval.h"
 #include "cmd/cli/process/signals.h"
 #include "cmd/groups/groups_int.h"
 
@@ -21,9 +22,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#define PERIOD_MS_DEFAULT 2000
-#define PERIOD_MS_MIN 100
-#define PERIOD_S_MAX 86400
 #define FRAME_BYTES_MAX (8 * 1024 * 1024)
 
 #define SCREEN_ENTER "\x1b[?1049h\x1b[?25l\x1b[2J"
@@ -301,22 +299,6 @@ static void watch_end(struct watch *w)
 
 /* ---- The run ------------------------------------------------------------------------------ */
 
-static int watch_period(const struct groups *g, int64_t *period_ms, struct err *err)
-{
-	const char *text = g->args->watch;
-	double seconds;
-	char *end;
-
-	*period_ms = PERIOD_MS_DEFAULT;
-	if (!text || !*text)
-		return 0;
-	seconds = strtod(text, &end);
-	if (end == text || *end || !(seconds * 1000 >= PERIOD_MS_MIN && seconds <= PERIOD_S_MAX))
-		return err_set(err, E_USAGE, "--watch: '%s' must be at least 0.1 seconds", text);
-	*period_ms = (int64_t)(seconds * 1000);
-	return 0;
-}
-
 /* Is it over? Then *rc and `err` tell why. While the cluster is away the last look stays. */
 static bool watch_look(struct watch *w, bool is_first, int *rc, struct err *err)
 {
@@ -348,7 +330,7 @@ int groups_run_watch(struct groups *g, struct err *err)
 	/* The loop closes its handles when the client ends, after this function. */
 	struct watch *w = arena_zalloc(&g->run->arena, sizeof(*w));
 	struct arena *arena = g->arena;
-	int rc = watch_period(g, &w->period_ms, err);
+	int rc = interval_parse("watch", g->args->watch, &w->period_ms, err);
 
 	if (rc < 0)
 		return rc;

@@ -2,7 +2,6 @@
 #include "cmd/cli/confluent.h"
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/records/console_props.h"
-#include "cmd/cli/records/ambiguous_time.h"
 #include "cmd/producer/producing.h"
 #include "cmd/producer/report.h"
 
@@ -290,7 +289,6 @@ static int producer_run(struct run *run, void *data)
 	if (producer_check(run, p.args, &err) < 0 ||
 	    output_format(&p.args->output, &p.format, &err) < 0)
 		return producer_report_failure(run, stage, &err);
-	ambiguous_time_note(run, p.args->timestamp);
 	stage = FAILURE_READER;
 	props_init(&reader_props);
 	rc = producer_reader_props(run, p.args, &reader_props, &err);
@@ -298,7 +296,7 @@ static int producer_run(struct run *run, void *data)
 		rc = confluent_reader_args(p.args->confluent_format, &reader_props,
 					   &p.args->registry, &err);
 	if (rc == 0)
-		rc = record_maker_init(&p.maker, p.args, &reader_props, &err);
+		rc = record_maker_init(&p.maker, run, p.args, &reader_props, &err);
 	if (rc == 0)
 		rc = generating_init(&p, &err);
 	p.args->registry.is_writing = true;

@@ -1,12 +1,11 @@
 #define SAY_PLACE "producer"
 #include "cmd/producer/record_maker.h"
+#include "cmd/cli/records/place_opt.h"
 #include "cmd/producer/key_field.h"
 #include "cmd/producer/producer_int.h"
 
-#include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
-#include "base/units.h"
 #include "base/utf8.h"
 #include "format/field.h"
 #include "format/line_reader.h"
@@ -68,17 +67,8 @@ static int maker_header(struct record_maker *m, const char *text, struct err *er
 	return 0;
 }
 
-static int maker_timestamp(struct record_maker *m, const char *text, struct err *err)
-{
-	int rc = text ? time_parse(text, clock_wall_ms(), &m->timestamp, err) : 0;
-
-	if (rc == 0 && text && m->timestamp < 0)
-		rc = err_set(err, E_INVALID, "'%s' is before 1970", text);
-	return rc < 0 ? err_add(err, E_USAGE, "--timestamp") : 0;
-}
-
-int record_maker_init(struct record_maker *m, const struct producer_args *args, struct props *props,
-		      struct err *err)
+int record_maker_init(struct record_maker *m, const struct run *run,
+		      const struct producer_args *args, struct props *props, struct err *err)
 {
 	int rc;
 
@@ -108,7 +98,9 @@ int record_maker_init(struct record_maker *m, const struct producer_args *args, 
 		rc = key_field_new(&m->key_field, args->key_field,
 				   m->json.readings[SERDE_KEY] == JSON_READ_JSON, err);
 	if (rc == 0)
-		rc = maker_timestamp(m, args->timestamp, err);
+		rc = place_opt_parse_time(run, "timestamp", args->timestamp, 0, &m->timestamp, err);
+	if (rc == 0 && args->timestamp && m->timestamp < 0)
+		rc = err_set(err, E_USAGE, "--timestamp: '%s' is before 1970", args->timestamp);
 	for (unsigned i = 0; rc == 0 && i < args->headers.count; i++)
 		rc = maker_header(m, args->headers.items[i], err);
 	return rc;

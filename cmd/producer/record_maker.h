@@ -1,6 +1,6 @@
 /* What the input has, into records: the format of lines, and what options fix for all of them.
  *
- *	rc = record_maker_init(&m, &args, &props, &err);
+ *	rc = record_maker_init(&m, run, &args, &props, &err);
  *	rc = record_maker_line(&m, line, &record, &err);	// for each line
  *	rc = record_maker_whole(&m, bytes, &record, &err);	// or for each file
  *	record_maker_fini(&m);
@@ -32,6 +32,7 @@ enum field_default { DEFAULT_KEY, DEFAULT_PARTITION, DEFAULT_TIMESTAMP, DEFAULT_
 struct key_field;
 struct producer_args;
 struct producer_policy;
+struct run;
 struct serde;
 
 struct record_maker {
@@ -66,8 +67,9 @@ struct record_maker {
 };
 
 /* Borrows `args` and `props` (the reader's). 0, or E_INVALID, E_USAGE. */
-MUST_USE int record_maker_init(struct record_maker *m, const struct producer_args *args,
-			       struct props *props, struct err *err);
+MUST_USE int record_maker_init(struct record_maker *m, const struct run *run,
+			       const struct producer_args *args, struct props *props,
+			       struct err *err);
 void record_maker_fini(struct record_maker *m);
 
 /* What `out` holds is borrowed from the line and the maker, until the next call. 0, E_MALFORMED,

@@ -1,4 +1,5 @@
 /* kavka top: a cluster as it lives: brokers, topics, groups, and what happens to them. */
+#include "cmd/cli/interval.h"
 #include "cmd/top/top_int.h"
 
 #include "output/print.h"
@@ -55,29 +56,12 @@ const struct command cmd_top = {
 	.opt_groups = top_opt_groups,
 };
 
-static int top_interval(const struct top_args *args, int64_t *ms, struct err *err)
-{
-	double seconds;
-	char *end;
-
-	*ms = TOP_INTERVAL_MS;
-	if (!args->interval)
-		return 0;
-	seconds = strtod(args->interval, &end);
-	if (end == args->interval || *end ||
-	    !(seconds * 1000 >= TOP_INTERVAL_MS_MIN && seconds <= TOP_INTERVAL_S_MAX))
-		return err_set(err, E_USAGE, "--interval: '%s' must be at least 0.1 seconds",
-			       args->interval);
-	*ms = (int64_t)(seconds * 1000);
-	return 0;
-}
-
 static int top_check(struct top *t, struct err *err)
 {
 	int rc = output_format(&t->args->output, &t->format, err);
 
 	if (rc == 0)
-		rc = top_interval(t->args, &t->interval_ms, err);
+		rc = interval_parse("interval", t->args->interval, &t->interval_ms, err);
 	if (rc == 0)
 		rc = opt_conflict(t->run, "once", "samples", err);
 	t->sample_max = t->args->once ? 1 : (uint64_t)t->args->samples;

@@ -8,10 +8,6 @@
 
 #include "client/client.h"
 
-#define TOP_INTERVAL_MS 2000
-#define TOP_INTERVAL_MS_MIN 100
-#define TOP_INTERVAL_S_MAX 86400
-
 struct top_args {
 	struct cluster_args cluster;
 	struct output_args output;

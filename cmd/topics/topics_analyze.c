@@ -3,7 +3,7 @@
  * A partition is read up to the last stable offset that it had at the start. One that fails is left
  * out, and the others go on. */
 #include "cmd/cli/process/signals.h"
-#include "cmd/cli/records/ambiguous_time.h"
+#include "cmd/cli/records/place_opt.h"
 #include "cmd/cli/terminal/progress.h"
 #include "cmd/topics/analysis.h"
 #include "cmd/topics/topics_int.h"
@@ -60,33 +60,18 @@ static void scan_fail_all(struct scan *s, const struct err *why)
 
 /* ---- The range ---------------------------------------------------------------------------- */
 
-static int analyze_place(const struct run *run, const char *option, const char *text,
-			 struct place *out, struct err *err)
-{
-	if (place_parse(text, clock_wall_ms(), out, err) < 0)
-		return err_add(err, E_USAGE, "--%s", option);
-	if (out->kind == PLACE_STORED || out->kind == PLACE_STOP_TIME)
-		return err_set(err, E_USAGE, "--%s %s cannot be used with %s%s", option, text,
-			       VERB_TYPED(run));
-	return 0;
-}
-
 int topics_analyze_check(struct topics *t, struct err *err)
 {
 	const struct topics_args *args = t->args;
 
 	if (args->topics.count != 1)
 		return err_set(err, E_USAGE, "%s%s requires exactly one topic", VERB_TYPED(t->run));
-	if (analyze_place(t->run, "offset", args->offset ? args->offset : "beginning", &t->from,
-			  err) < 0)
-		return E_USAGE;
-	if (opt_conflict(t->run, "since", "offset", err) < 0)
-		return E_USAGE;
-	if (args->since && place_parse_since(args->since, clock_wall_ms(), &t->from, err) < 0)
-		return err_add(err, E_USAGE, "--since");
-	ambiguous_time_note(t->run, args->since ? args->since : args->offset);
-	ambiguous_time_note(t->run, args->until);
-	if (analyze_place(t->run, "until", args->until ? args->until : "end", &t->until, err) < 0)
+	t->from.kind = PLACE_BEGINNING;
+	t->until.kind = PLACE_END;
+	if (opt_conflict(t->run, "since", "offset", err) < 0 ||
+	    place_opt_parse(t->run, "since", args->since, PLACE_OPT_TIME, &t->from, err) < 0 ||
+	    place_opt_parse(t->run, "offset", args->offset, 0, &t->from, err) < 0 ||
+	    place_opt_parse(t->run, "until", args->until, 0, &t->until, err) < 0)
 		return E_USAGE;
 	return time_window_init(&t->times, t->from, t->until, args->exact_times, err);
 }

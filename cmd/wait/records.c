@@ -1,6 +1,6 @@
 #include "cmd/wait/records.h"
 #include "cmd/cli/process/signals.h"
-#include "cmd/cli/records/ambiguous_time.h"
+#include "cmd/cli/records/place_opt.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
@@ -62,9 +62,8 @@ int wait_records_init(struct wait_records *r, struct run *run, const struct clus
 				       "selecting or decoding records needs --records");
 		return 0;
 	}
-	if (r->since && place_parse_since(r->since, clock_wall_ms(), &r->from, err) < 0)
-		return err_add(err, E_USAGE, "--since");
-	ambiguous_time_note(run, r->since);
+	if (place_opt_parse(run, "since", r->since, PLACE_OPT_TIME, &r->from, err) < 0)
+		return E_USAGE;
 
 	int rc = time_window_init(&r->times, r->from, (struct place){0}, r->since != NULL, err);
 

@@ -6,6 +6,7 @@
 #include "base/units.h"
 #include "range/bounds.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -103,4 +104,28 @@ void ambiguous_time_note(const struct run *run, const char *text)
 		output_note(run, "%s is read as UTC, and lies in the future; %s", text,
 			    time.advice);
 	arena_fini(&arena);
+}
+
+int ambiguous_time_warn_of_skip(struct run *run, const char *text, struct client *c,
+				const struct position *parts, size_t count, struct err *err)
+{
+	struct ambiguous_time time;
+	struct err why = {0};
+	int64_t excess;
+
+	if (!ambiguous_time_parse(&run->arena, text, &time) || !time.is_future_only_as_utc)
+		return 0;
+
+	int rc = ambiguous_time_count_excess(&time, c, parts, count, &excess, &why);
+
+	if (rc == E_INTERRUPTED)
+		return err_set(err, rc, "%s", err_text(rc));
+	if (rc < 0)
+		ambiguous_time_note(run, text);
+	else if (excess > 0)
+		output_warn(run,
+			    "%s is read as UTC, lies in the future and skips up to %" PRId64
+			    " more record%s than as local time; %s",
+			    text, excess, excess == 1 ? "" : "s", time.advice);
+	return 0;
 }

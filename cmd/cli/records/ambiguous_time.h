@@ -25,5 +25,9 @@ MUST_USE int ambiguous_time_count_excess(const struct ambiguous_time *time, stru
 
 /* For a command that deletes nothing: notes a time that is in the future only as UTC. */
 void ambiguous_time_note(const struct run *run, const char *text);
+/* For a reset: warns if such a time skips records. 0 or E_INTERRUPTED. */
+MUST_USE int ambiguous_time_warn_of_skip(struct run *run, const char *text, struct client *c,
+					 const struct position *parts, size_t count,
+					 struct err *err);
 
 #endif

@@ -1,0 +1,23 @@
+/* Parses the positions and times (range/place.h) of all commands, and prints the notes on them. */
+#ifndef KAVKA_CMD_CLI_RECORDS_PLACE_OPT_H
+#define KAVKA_CMD_CLI_RECORDS_PLACE_OPT_H
+
+#include "cmd/cli/command.h"
+
+#include "range/place.h"
+
+enum place_opt_flag {
+	PLACE_OPT_TIME = 1,        /* only times, so a bare number is one too */
+	PLACE_OPT_ANY = 2,         /* also PLACE_STORED and PLACE_STOP_TIME */
+	PLACE_OPT_CHECKS_ZONE = 4, /* no note: the caller counts the records (ambiguous_time.h) */
+	PLACE_OPT_INVALID = 8,     /* fail with E_INVALID, for a released exit status */
+};
+
+/* Parses the value of --`option`. A NULL `text` leaves *out unchanged. 0 or E_USAGE. */
+MUST_USE int place_opt_parse(const struct run *run, const char *option, const char *text,
+			     unsigned flags, struct place *out, struct err *err);
+/* The same for a timestamp, which is negative before 1970. */
+MUST_USE int place_opt_parse_time(const struct run *run, const char *option, const char *text,
+				  unsigned flags, int64_t *time_ms, struct err *err);
+
+#endif
