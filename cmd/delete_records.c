@@ -210,6 +210,7 @@ static int before_parse(const struct run *run, const char *text, struct place *o
 	if (run->command == &cmd_delete_records && end != text && *end == '\0') {
 		if (out->value == TO_HIGH_WATERMARK)
 			output_warn(run, "--before -1 is latest: it deletes all records");
+		place_opt_warn_of_time(run, "before", out->value);
 		return 0;
 	}
 	/* Minutes would delete far more than months, or than a million offsets. */

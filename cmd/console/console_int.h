@@ -224,8 +224,7 @@ bool shown_keys_has(const struct console *c, struct slice key, int32_t partition
 
 /* Local time with its offset from UTC, and with the date unless it is recent. */
 const char *shown_time_format(struct arena *a, int64_t timestamp, int64_t now_ms);
-/* place_parse(), which also takes a time of day. *note tells how a time without a zone was read,
- * or is NULL. */
+/* Parses a position or a time of day. *note tells how an ambiguous one was read, or is NULL. */
 MUST_USE int shown_time_parse(struct arena *a, const char *text, int64_t now_ms, struct place *out,
 			      const char **note, struct err *err);
 

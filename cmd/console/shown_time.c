@@ -1,5 +1,6 @@
 /* Times as the console prints them, and as \seek reads them back. */
 #include "cmd/cli/records/ambiguous_time.h"
+#include "cmd/cli/records/place_opt.h"
 #include "cmd/console/console_int.h"
 
 #include "base/units.h"
@@ -79,5 +80,5 @@ int shown_time_parse(struct arena *a, const char *text, int64_t now_ms, struct p
 	if (ambiguous_time_parse(a, text, &ambiguous))
 		*note = arena_printf(a, "%s is read as UTC: %s; %s", time,
 				     time_text(a, ambiguous.utc_ms, true), ambiguous.advice);
-	return place_parse(text, now_ms, out, err);
+	return place_opt_parse_prompt(a, text, now_ms, out, note, err);
 }

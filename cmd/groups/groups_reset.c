@@ -399,6 +399,8 @@ int reset_parse_target(const struct groups *g, struct place *out, struct err *er
 			"Option '[reset-offsets]' requires one of the following "
 			"scenarios: [[to-offset], [to-datetime], [by-duration], [to-earliest], "
 			"[to-latest], [shift-by], [from-file], [to-current]]");
+	if (out->kind == PLACE_OFFSET && !g->run->is_apache)
+		place_opt_warn_of_time(g->run, "to-datetime", out->value);
 	return 0;
 }
 

@@ -1,9 +1,28 @@
 #include "cmd/cli/records/place_opt.h"
+#include "cmd/cli/output.h"
 #include "cmd/cli/records/ambiguous_time.h"
 
 #include "base/clock.h"
 
 #include <fnmatch.h>
+#include <inttypes.h>
+
+#define YEAR_2000_MS INT64_C(946684800000)
+#define YEAR_2100_MS INT64_C(4102444800000)
+
+/* Hardly any partition reaches a trillion offsets. */
+static bool looks_like_time(int64_t offset)
+{
+	return offset >= YEAR_2000_MS && offset < YEAR_2100_MS;
+}
+
+void place_opt_warn_of_time(const struct run *run, const char *option, int64_t offset)
+{
+	if (looks_like_time(offset))
+		output_warn(run,
+			    "%" PRId64 " is read as an offset; for a time, write --%s @%" PRId64,
+			    offset, option, offset);
+}
 
 static int place_opt_finish(const struct run *run, const char *option, const char *text,
 			    unsigned flags, int rc, struct err *err)
@@ -31,6 +50,8 @@ int place_opt_parse(const struct run *run, const char *option, const char *text,
 		rc = err_set(err, E_INVALID,
 			     "invalid offset '%s': expected an offset, beginning, end, -N or @TIME",
 			     text);
+	if (out->kind == PLACE_OFFSET)
+		place_opt_warn_of_time(run, option, out->value);
 	return place_opt_finish(run, option, text, flags, rc, err);
 }
 
@@ -40,4 +61,15 @@ int place_opt_parse_time(const struct run *run, const char *option, const char *
 	int rc = text ? place_parse_time(text, clock_wall_ms(), time_ms, err) : 0;
 
 	return place_opt_finish(run, option, text, flags, rc, err);
+}
+
+int place_opt_parse_prompt(struct arena *a, const char *text, int64_t now_ms, struct place *out,
+			   const char **note, struct err *err)
+{
+	int rc = place_parse(text, now_ms, out, err);
+
+	if (out->kind == PLACE_OFFSET && looks_like_time(out->value))
+		*note = arena_printf(a, "%s is read as an offset; for a time, write @%s", text,
+				     text);
+	return rc;
 }

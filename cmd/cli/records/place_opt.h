@@ -19,5 +19,12 @@ MUST_USE int place_opt_parse(const struct run *run, const char *option, const ch
 /* The same for a timestamp, which is negative before 1970. */
 MUST_USE int place_opt_parse_time(const struct run *run, const char *option, const char *text,
 				  unsigned flags, int64_t *time_ms, struct err *err);
+/* For a prompt: prints nothing, but may set *note to a text in the arena. 0 or E_INVALID. */
+MUST_USE int place_opt_parse_prompt(struct arena *a, const char *text, int64_t now_ms,
+				    struct place *out, const char **note, struct err *err);
+
+/* For an offset that was parsed as an integer: warns if it looks like a time in milliseconds.
+ * `option` is the one that takes @TIME. */
+void place_opt_warn_of_time(const struct run *run, const char *option, int64_t offset);
 
 #endif

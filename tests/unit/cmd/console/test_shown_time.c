@@ -61,11 +61,27 @@ static void test_a_time_without_a_zone_is_echoed(void **state UNUSED)
 	arena_fini(&a);
 }
 
+static void test_milliseconds_without_an_at_sign_are_a_noted_offset(void **state UNUSED)
+{
+	struct place place;
+	const char *note;
+	struct arena a;
+
+	arena_init(&a);
+	assert_int_equal(shown_time_parse(&a, "1700000000000", NOW_MS, &place, &note, NULL), 0);
+	assert_int_equal(place.kind, PLACE_OFFSET);
+	assert_non_null(strstr(note, "write @1700000000000"));
+	assert_int_equal(shown_time_parse(&a, "42", NOW_MS, &place, &note, NULL), 0);
+	assert_null(note);
+	arena_fini(&a);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_shown_time_is_read_back_hours_later),
 		cmocka_unit_test(test_a_time_without_a_zone_is_echoed),
+		cmocka_unit_test(test_milliseconds_without_an_at_sign_are_a_noted_offset),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
