@@ -209,14 +209,21 @@ static bool opt_is_in_ms(const struct opt *o)
 	       word_in("ms interval_ms", o->arg, strlen(o->arg));
 }
 
+static bool opt_is_in_bytes(const struct opt *o)
+{
+	const char *suffix = strrchr(o->name, '-');
+
+	return (suffix && strcmp(suffix, "-bytes") == 0) ||
+	       word_in("size bytes throttle replicaAlterLogDirsThrottle", o->arg, strlen(o->arg));
+}
+
 /* "5s" for an option in milliseconds, "10MB" for a size: where the unit is clear, and only for
  * kavka's own names or options. */
 static bool parse_with_unit(const struct opt *o, const char *text, int64_t *out)
 {
 	if (opt_is_in_ms(o))
 		return duration_parse(text, out, NULL) == 0;
-	return word_in("size bytes throttle replicaAlterLogDirsThrottle", o->arg, strlen(o->arg)) &&
-	       size_parse(text, out, NULL) == 0;
+	return opt_is_in_bytes(o) && size_parse(text, out, NULL) == 0;
 }
 
 static int parse_int(const struct parse *p, const struct opt *o, const char *text, int64_t *out,

@@ -8,7 +8,7 @@ static const struct opt share_opts[] = {
 	OPTS_CLUSTER,
 	{"topic", OPT_STRING, AT(share_topic), .arg = "topic", .brief = 't',
 	 .complete = COMPLETE_TOPIC, .help = "The topic to consume from."},
-	{"group", OPT_STRING, AT(group), .arg = "share group id", .brief = 'G',
+	{"group", OPT_STRING, AT(group), .arg = "share group id", .brief = 'G', .old = "g",
 	 .complete = COMPLETE_GROUP,
 	 .help = "The share group to join; defaults to console-share-consumer."},
 	{"reject", OPT_FLAG, AT(is_rejected), .summary = "Reject the printed records",

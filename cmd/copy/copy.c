@@ -23,7 +23,8 @@ struct copy_args {
 	struct registry_args registry;
 	struct selection_args selection;
 	struct formatter_args formatter;
-	const char *group, *offset, *until, *pipe, *origins, *partitioner, *keep_progress;
+	const char *offset, *since, *until;
+	const char *group, *pipe, *origins, *partitioner, *keep_progress;
 	bool exact_times;
 	int64_t max_messages, transaction_records, rate;
 	bool follow, json, dry_run, to_origin, no_commit;
@@ -83,13 +84,16 @@ static const struct opt copy_opts[] = {
 	 .complete = COMPLETE_WORDS, .words = "beginning end stored",
 	 .help = "The start position, as in kavka consumer; defaults to where the previous run "
 		 "stopped."},
+	{"since", OPT_STRING, AT(since), .arg = "time",
+	 .summary = "Start at a time, such as 1h (ago)",
+	 .help = "Start at this time, such as 1h or 2026-08-01; short for --offset @TIME."},
 	{"until", OPT_STRING, AT(until), .arg = "offset", .complete = COMPLETE_WORDS,
 	 .words = "end", .help = "The stop position; defaults to the current end offsets."},
 	OPTS_EXACT_TIMES(0),
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "count", .brief = 'c', .value = "-1",
 	 .min = -1, .max = INT64_MAX, .help = "Stop after this many records."},
-	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'G', .complete = COMPLETE_GROUP,
-	 .summary = "The group that records the progress",
+	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'G', .old = "g",
+	 .complete = COMPLETE_GROUP, .summary = "The group that records the progress",
 	 .help = "The group whose offsets record the copy's progress; defaults to "
 		 "kavka-copy.FROM.TO."},
 	{"keep-progress", OPT_STRING, AT(keep_progress), .arg = "duration",
@@ -122,7 +126,8 @@ static const struct example copy_examples[] = {
 };
 
 static const struct opt_group copy_opt_groups[] = {
-	{"Record selection", "offset until exact-times follow max-messages " SELECTION_OPT_NAMES},
+	{"Record selection",
+	 "offset since until exact-times follow max-messages " SELECTION_OPT_NAMES},
 	{"Replay", "to-origin origins rate"},
 	{"Transformation", "pipe json format partitioner"},
 	{"Deserialization for filters and --pipe", DECODING_OPT_NAMES},
@@ -295,7 +300,9 @@ static int copy_options(struct copy *c, struct err *err)
 		return err->code;
 	if (args->to_origin && args->json)
 		c->format = OUTPUT_JSON;
-	if (place_opt_parse(run, "offset", args->offset, PLACE_OPT_ANY, &o->offset, err) < 0 ||
+	if (opt_conflict(run, "since", "offset", err) < 0 ||
+	    place_opt_parse(run, "since", args->since, PLACE_OPT_TIME, &o->offset, err) < 0 ||
+	    place_opt_parse(run, "offset", args->offset, PLACE_OPT_ANY, &o->offset, err) < 0 ||
 	    place_opt_parse(run, "until", args->until, PLACE_OPT_ANY, &o->until, err) < 0)
 		return E_USAGE;
 	return copy_places(args, o, err);

@@ -23,8 +23,8 @@ static const struct opt doctor_opts[] = {
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
 	 .summary = "Check producing to and consuming from this topic",
 	 .help = "Check that this topic can be produced to and consumed from."},
-	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'g', .complete = COMPLETE_GROUP,
-	 .help = "Check this consumer group."},
+	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'g', .old = "G",
+	 .complete = COMPLETE_GROUP, .help = "Check this consumer group."},
 	{"probe", OPT_FLAG, AT(probe), .needs = "topic",
 	 .help = "Produce one record to the topic and consume it; the record remains in the "
 		 "topic."},

@@ -20,7 +20,7 @@ static const struct opt top_opts[] = {
 	 .help = "Print one snapshot of the cluster as text or JSON, and exit; with --interval, "
 		 "take a second sample first to compute rates."},
 	{"interval", OPT_STRING, AT(interval), .arg = "seconds", .brief = 'i',
-	 .help = "The sampling interval (default: 2)."},
+	 .help = "The sampling interval, as 5 or 500ms (default: 2)."},
 	{"samples", OPT_INT, AT(samples), .arg = "count", .brief = 'n', .min = 1, .max = INT32_MAX,
 	 .help = "Exit after this many samples."},
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,

@@ -59,7 +59,8 @@ static const struct opt wait_opts[] = {
 	 .summary = "Wait until these nodes can stop without an outage",
 	 .help = "Wait until stopping these nodes, separated by commas, would leave every "
 		 "partition writable and the quorum intact."},
-	{"group", OPT_LIST, AT(groups), .arg = "group", .brief = 'g', .complete = COMPLETE_GROUP,
+	{"group", OPT_LIST, AT(groups), .arg = "group", .brief = 'g', .old = "G",
+	 .complete = COMPLETE_GROUP,
 	 .help = "The group for --stable and --caught-up; may be repeated."},
 	{"stable", OPT_FLAG, AT(stable), .needs = "group",
 	 .help = "Wait until the group has members and is not rebalancing."},

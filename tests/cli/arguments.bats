@@ -1,0 +1,188 @@
+#!/usr/bin/env bats
+# The rules for positions, times, durations and sizes, in every command that takes them.
+
+# shellcheck disable=SC2154  # stderr is set by bats
+load common
+
+setup_file()
+{
+	suite_start
+}
+
+teardown_file()
+{
+	suite_stop
+}
+
+# The values 1 to 3 are three hours old, and 4 and 5 half an hour. $ms lies between them.
+setup()
+{
+	improvement
+	fresh_name
+	export KAVKA_BOOTSTRAP_SERVERS=$BROKER TZ=EET-2
+	k topics create "$T" "$T-to" --partitions 1 --wait
+	seq 3 | k producer "$T" --key old --timestamp -3h
+	seq 4 5 | k producer "$T" --key new --timestamp -30min
+	ms=$((EPOCHSECONDS - 3600))000
+}
+
+k() { timeout 60 "$KAVKA_BIN" "$@"; }
+
+# The options that take a position or a time, each after the meaning of a bare number.
+options()
+{
+	cat <<-EOF
+		offset consumer $T --exit --offset
+		offset consumer $T --exit --until
+		time consumer $T --exit --since
+		offset cat $BATS_TEST_TMPDIR/backup --topic $T --offset
+		offset cat $BATS_TEST_TMPDIR/backup --topic $T --until
+		time cat $BATS_TEST_TMPDIR/backup --topic $T --since
+		offset copy $T $T-to --dry-run --offset
+		offset copy $T $T-to --dry-run --until
+		time copy $T $T-to --dry-run --since
+		offset topics count $T --offset
+		offset topics count $T --until
+		time topics count $T --since
+		offset topics purge $T --dry-run --before
+		offset delete-records --topic $T --dry-run --before
+		offset groups reset $T --topic $T --dry-run --to
+		time groups reset $T --topic $T --dry-run --to-datetime
+		time offsets --topic $T --time
+		time producer $T --value 6 --dry-run --timestamp
+		time restore $BATS_TEST_TMPDIR/backup --dry-run --as $T-new --until
+		time wait --topic $T-future --records 1 --since
+	EOF
+}
+
+# for_each_option RULE: calls RULE, in which `given VALUE` runs the command.
+for_each_option()
+{
+	k backup "$BATS_TEST_TMPDIR/backup" --topic "$T"
+	k topics create "$T-future" --config message.timestamp.after.max.ms=86400000 --wait
+	k producer "$T-future" --value 1 --timestamp $((ms + 36000000))
+	while read -r -u 5 meaning line; do
+		read -ra words <<<"$line"
+		"$1"
+	done 5< <(options)
+}
+
+given()
+{
+	echo "$line $1"
+	run --separate-stderr k "${words[@]}" "$1"
+}
+
+accepts()
+{
+	given "$1"
+	expect 0
+	[[ $stderr != *"is read as"* ]]
+}
+
+rule_unambiguous()
+{
+	for value in 2 1s -2h "@$ms" 2020-02-02T10:00Z; do
+		accepts "$value"
+	done
+}
+
+rule_milliseconds()
+{
+	if [ "$meaning" = time ]; then
+		accepts "$ms"
+	else
+		given "$ms"
+		err_has "warning: $ms is read as an offset; for a time, write ${words[-1]} @$ms"
+		[ "$(grep -c "is read as" <<<"$stderr")" = 1 ]
+	fi
+}
+
+rule_months()
+{
+	given 6M
+	# A deletion cannot be undone, so it refuses instead of warning.
+	if [ "${words[-1]}" = --before ]; then
+		expect 1
+		err_has "6M is ambiguous"
+	else
+		expect 0
+		err_has "6M is taken as minutes"
+	fi
+}
+
+rule_local_time()
+{
+	printf -v local_time '%(%FT%T)T' $((ms / 1000))
+	given "$local_time"
+	err_has "write $local_time+02:00 for local time"
+}
+
+rule_invalid_date()
+{
+	given 2026-11-31
+	[ "$status" -ne 0 ]
+	err_has "${words[-1]}: invalid time '2026-11-31'"
+}
+
+@test "arguments: an unambiguous position is accepted without a remark" {
+	for_each_option rule_unambiguous
+}
+
+@test "arguments: milliseconds that are read as an offset cause a warning that names @" {
+	for_each_option rule_milliseconds
+	run -0 --separate-stderr k groups reset "$T" --topic "$T" --dry-run --to-offset "$ms"
+	err_has "write --to-datetime @$ms"
+	run -0 --separate-stderr k topics count "$T" --until "$ms" --quiet
+	out 5
+	err_has "@$ms"
+	[ "$(k topics count "$T" --until "@$ms")" = 3 ]
+}
+
+@test "arguments: M is never read as minutes silently" {
+	for_each_option rule_months
+}
+
+@test "arguments: a local time that is in the future as UTC is reported" {
+	for_each_option rule_local_time
+}
+
+@test "arguments: an invalid date is refused as a time" {
+	for_each_option rule_invalid_date
+}
+
+@test "arguments: copy --since is --offset @TIME" {
+	run -2 k copy "$T" "$T-to" --since 1h --offset 0
+	k copy "$T" "$T-to" --since "$ms"
+	[ "$(k consumer "$T-to" --from-beginning --exit | xargs)" = "4 5" ]
+}
+
+@test "arguments: an interval is in seconds, unless it has a unit" {
+	k consumer "$T" --group "$T" --from-beginning --exit
+	for value in 0.1 100ms 0.1s; do
+		k top --samples 1 --json -i "$value"
+		[ -n "$(k groups describe "$T" --watch "$value" | head -1)" ]
+	done
+	for value in 99ms 0.09 86401 2d soon nan; do
+		run -2 k top --samples 1 -i "$value"
+		run -2 k groups describe "$T" --watch "$value"
+	done
+}
+
+@test "arguments: an option in bytes takes a unit" {
+	for option in batch-size max-memory-bytes max-partition-memory-bytes socket-buffer-size; do
+		k producer "$T" --value 6 "--$option" 1MB
+		run -2 k producer "$T" --value 6 "--$option" 1s
+	done
+	run -2 k producer "$T" --value 6 --message-send-max-retries 1MB
+}
+
+@test "arguments: -g and -G are --group, and -k is --key" {
+	for command in acls configs console consumer copy doctor groups share-consumer wait; do
+		for letter in g G; do
+			run -2 --separate-stderr k "$command" "-$letter"
+			err_has "--group needs a value"
+		done
+	done
+	[ "$(k consumer "$T" --from-beginning --exit -k new | xargs)" = "4 5" ]
+}
