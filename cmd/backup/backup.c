@@ -80,7 +80,7 @@ static const struct opt backup_opts[] = {
 	 .summary = "Check all checksums of the backup",
 	 .help = "List the backup's topics and check all of its checksums; needs no cluster."},
 	{"checkpoint-ms", OPT_INT, AT(commit_ms), .arg = "ms", .value = "2000", .min = 1,
-	 .max = INT32_MAX,
+	 .max = INT32_MAX, .unit = OPT_UNIT_MS,
 	 .help = "The interval between checkpoints for resuming an interrupted run."},
 	{"allow-unconditional-writes", OPT_FLAG, offsetof(struct backup_args, allows_unconditional),
 	 .summary = "Accept an S3 server that lacks If-Match",

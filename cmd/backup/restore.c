@@ -68,7 +68,7 @@ static const struct opt restore_opts[] = {
 	{"dry-run", OPT_FLAG, AT(dry_run), .summary = "Only show what would be restored",
 	 .help = "Run all checks and show what would be restored, but change nothing."},
 	{"checkpoint-ms", OPT_INT, AT(commit_ms), .arg = "ms", .value = "2000", .min = 1,
-	 .max = INT32_MAX,
+	 .max = INT32_MAX, .unit = OPT_UNIT_MS,
 	 .help = "The interval between checkpoints for resuming an interrupted run."},
 	{"no-transactions", OPT_FLAG, AT_OWN(no_transactions),
 	 .help = "Write no transaction markers, which distort timestamp lookups; after a "

@@ -40,6 +40,9 @@ enum opt_type {
 	OPT_TYPE_COUNT,
 };
 
+/* An OPT_INT with a unit also takes "5s" or "10MB", except Apache's options under its names. */
+enum opt_unit { OPT_UNIT_NONE, OPT_UNIT_MS, OPT_UNIT_BYTES };
+
 /* What the TAB key offers for the argument. */
 enum complete {
 	COMPLETE_NONE,
@@ -92,6 +95,7 @@ struct opt {
 	/* Instead of `complete`: lists values that only the command knows. */
 	void (*offer_values)(struct arena *arena, offer_fn *offer, void *ctx);
 	enum complete complete;
+	enum opt_unit unit;
 	unsigned flags; /* enum opt_flag */
 	char brief;     /* one-letter name, 0: none */
 };

@@ -201,29 +201,11 @@ static int parse_missing(const struct parse *p, const struct opt *o, struct err 
 	return err_set(err, E_USAGE, "Option %s requires an argument", o->name);
 }
 
-static bool opt_is_in_ms(const struct opt *o)
-{
-	const char *suffix = strrchr(o->name, '-');
-
-	return strcmp(o->name, "timeout") == 0 || (suffix && strcmp(suffix, "-ms") == 0) ||
-	       word_in("ms interval_ms", o->arg, strlen(o->arg));
-}
-
-static bool opt_is_in_bytes(const struct opt *o)
-{
-	const char *suffix = strrchr(o->name, '-');
-
-	return (suffix && strcmp(suffix, "-bytes") == 0) ||
-	       word_in("size bytes throttle replicaAlterLogDirsThrottle", o->arg, strlen(o->arg));
-}
-
-/* "5s" for an option in milliseconds, "10MB" for a size: where the unit is clear, and only for
- * kavka's own names or options. */
 static bool parse_with_unit(const struct opt *o, const char *text, int64_t *out)
 {
-	if (opt_is_in_ms(o))
+	if (o->unit == OPT_UNIT_MS)
 		return duration_parse(text, out, NULL) == 0;
-	return opt_is_in_bytes(o) && size_parse(text, out, NULL) == 0;
+	return o->unit == OPT_UNIT_BYTES && size_parse(text, out, NULL) == 0;
 }
 
 static int parse_int(const struct parse *p, const struct opt *o, const char *text, int64_t *out,
@@ -704,6 +686,10 @@ static int opt_check_row(const struct command *c, const struct opt *o, struct er
 	if (o->type == OPT_INT && o->min >= o->max)
 		return err_set(err, E_INVALID, "%s --%s: a range without numbers", c->name,
 			       o->name);
+	if (o->type == OPT_INT && o->unit == OPT_UNIT_NONE &&
+	    (strstr(o->name, "-ms") || strstr(o->name, "-bytes") ||
+	     word_in("ms bytes size", o->arg, strlen(o->arg))))
+		return err_set(err, E_INVALID, "%s --%s: the unit is missing", c->name, o->name);
 	if ((o->complete == COMPLETE_WORDS) != (o->words != NULL))
 		return err_set(err, E_INVALID, "%s --%s: words and completion differ", c->name,
 			       o->name);

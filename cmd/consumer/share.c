@@ -21,7 +21,7 @@ static const struct opt share_opts[] = {
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "num_messages", .brief = 'c', .min = -1,
 	 .max = INT32_MAX, .help = "Stop after this many records."},
 	{"timeout-ms", OPT_INT, AT(timeout_ms), .arg = "timeout_ms", .min = INT32_MIN,
-	 .max = INT32_MAX, .summary = "Stop after this long without a record",
+	 .unit = OPT_UNIT_MS, .max = INT32_MAX, .summary = "Stop after this long without a record",
 	 .help = "Stop when no record has arrived for this long."},
 	OPTS_SELECTION,
 	CONSUMER_OPTS_OUTPUT,

@@ -39,7 +39,7 @@ static const struct opt doctor_opts[] = {
 	 .help = "Test the store that this server.properties names, with its endpoint and "
 		 "credentials."},
 	{"timeout", OPT_INT, AT(timeout_ms), .arg = "ms", .value = "3000", .min = 1, .max = 600000,
-	 .help = "The timeout of each check."},
+	 .unit = OPT_UNIT_MS, .help = "The timeout of each check."},
 	OPTS_OUTPUT,
 	OPT_END,
 };

@@ -128,7 +128,7 @@ static const struct opt inject_opts[] = {
 	 .summary = "Respond with this error, without executing",
 	 .help = "Respond with this error, by name or number, without executing the request."},
 	{"delay", OPT_INT, AT(delay_ms), .arg = "ms", .min = 0, .max = LAB_DELAY_MS_MAX,
-	 .summary = "Delay the response, such as by 2s",
+	 .unit = OPT_UNIT_MS, .summary = "Delay the response, such as by 2s",
 	 .help = "Delay the response by this time, such as 500ms or 2s."},
 	{"lose-response", OPT_FLAG, AT(lose_response),
 	 .summary = "Execute the request, then close the connection",

@@ -61,7 +61,7 @@ static const struct opt migrate_opts[] = {
 	{"dry-run", OPT_FLAG, AT(dry_run), .summary = "Only show what would be migrated",
 	 .help = "Run all checks and show what would be migrated, but change nothing."},
 	{"checkpoint-ms", OPT_INT, AT(checkpoint_ms), .arg = "ms", .value = "2000", .min = 1,
-	 .max = 30000, .help = "The interval between commits on the target."},
+	 .unit = OPT_UNIT_MS, .max = 30000, .help = "The interval between commits on the target."},
 	{"transactional-id", OPT_STRING, AT(transactional_id), .arg = "id",
 	 .help = "The transactional id on the target; defaults to "
 		 "kavka-migrate.SOURCE-CLUSTER-ID."},

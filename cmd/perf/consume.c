@@ -49,17 +49,17 @@ struct consume_args {
 	{"messages", OPT_INT, AT(old_messages), .arg = "count", .min = 0, .max = INT64_MAX, \
 	 .flags = OPT_OLD, .help = "Deprecated alias of --num-records."}, \
 	{"fetch-size", OPT_INT, AT(fetch_size), .arg = "size", .min = 0, .max = INT32_MAX, \
-	 .value = "1048576", \
+	 .value = "1048576", .unit = OPT_UNIT_BYTES, \
 	 .summary = "The maximum bytes per partition and fetch", \
 	 .help = "The maximum bytes per partition in a fetch response."}, \
 	{"socket-buffer-size", OPT_INT, AT(socket_buffer_size), .arg = "size", .min = -1, \
-	 .max = INT32_MAX, .value = "2097152", \
+	 .max = INT32_MAX, .value = "2097152", .unit = OPT_UNIT_BYTES, \
 	 .help = "Ignored; the operating system sizes socket buffers."}, \
 	{"timeout", OPT_OPTIONAL, AT(timeout), .arg = "milliseconds", .value = "10000", \
 	 .summary = "Stop after this long without a record", \
 	 .help = "Stop when no record has arrived for this long."}, \
 	{"reporting-interval", OPT_INT, AT(reporting_interval), .arg = "interval_ms", \
-	 .value = "5000", .min = 1, .max = INT64_MAX, \
+	 .value = "5000", .min = 1, .max = INT64_MAX, .unit = OPT_UNIT_MS, \
 	 .summary = "The interval of --show-detailed-stats", \
 	 .help = "The interval between lines of --show-detailed-stats."}, \
 	{"show-detailed-stats", OPT_FLAG, AT(show_detailed_stats), \

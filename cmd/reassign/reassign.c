@@ -84,17 +84,17 @@ static const struct opt reassign_opts[] = {
 	{"disable-rack-aware", OPT_FLAG, AT(disable_rack_aware),
 	 .help = "Disable rack-aware replica assignment."},
 	{"throttle", OPT_INT, AT(throttle), .arg = "throttle", .value = "-1", .min = -1,
-	 .max = INT64_MAX,
+	 .max = INT64_MAX, .unit = OPT_UNIT_BYTES,
 	 .summary = "The throttle, in bytes per second",
 	 .help = "Throttle replica movement between brokers to this many bytes per second; -1 for "
 		 "no limit. With --additional, changes the throttle of a reassignment in "
 		 "progress."},
-	{"replica-alter-log-dirs-throttle", OPT_INT, AT(dir_throttle),
+	{"replica-alter-log-dirs-throttle", OPT_INT, AT(dir_throttle), .unit = OPT_UNIT_BYTES,
 	 .arg = "replicaAlterLogDirsThrottle", .value = "-1", .min = -1, .max = INT64_MAX,
 	 .help = "Throttle replica movement between a broker's log directories to this many bytes "
 		 "per second; -1 for no limit."},
 	{"timeout", OPT_INT, AT(timeout_ms), .arg = "timeout", .value = "10000", .min = 0,
-	 .max = INT64_MAX / 4,
+	 .max = INT64_MAX / 4, .unit = OPT_UNIT_MS,
 	 .help = "How long to wait for a move between log directories to start, in milliseconds."},
 	{"additional", OPT_FLAG, AT(additional),
 	 .help = "Execute this reassignment in addition to those in progress."},

@@ -37,7 +37,7 @@ static const struct opt trace_opts[] = {
 	{"errors", OPT_FLAG, AT(errors),
 	 .help = "Show only requests whose response has an error."},
 	{"slow", OPT_INT, AT(slow_ms), .arg = "ms", .value = "0", .min = 0, .max = INT32_MAX,
-	 .help = "Show only requests that took at least this long."},
+	 .unit = OPT_UNIT_MS, .help = "Show only requests that took at least this long."},
 	{"full", OPT_FLAG, AT(full), .help = "Print each message in full, as JSON."},
 	{"hex", OPT_FLAG, AT(hex),
 	 .summary = "Print an annotated hex dump of each frame",

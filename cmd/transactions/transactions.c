@@ -47,7 +47,7 @@ static const struct opt transactions_opts[] = {OPTS_ALL, OPT_END};
 static const struct opt list_opts[] = {
 	OPTS_ALL,
 	{"duration-filter", OPT_INT, AT(duration_ms), .arg = "ms", .value = "-1", .min = INT64_MIN,
-	 .max = INT64_MAX, .summary = "Only those open for longer than this",
+	 .unit = OPT_UNIT_MS, .max = INT64_MAX, .summary = "Only those open for longer than this",
 	 .help = "Only transactions that have been open for longer than this; -1 for all."},
 	{"transactional-id-pattern", OPT_STRING, AT(pattern), .arg = "pattern",
 	 .summary = "Only the transactional ids that match",

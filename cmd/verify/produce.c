@@ -46,7 +46,7 @@ static const struct opt produce_opts[] = {
 	 .words = "-1 0 1",
 	 .help = "The required acknowledgments; -1 means all in-sync replicas."},
 	{"message-create-time", OPT_INT, AT(create_time), .arg = "ms", .value = "-1",
-	 .min = INT64_MIN, .max = INT64_MAX,
+	 .min = INT64_MIN, .max = INT64_MAX, .unit = OPT_UNIT_MS,
 	 .summary = "The create time of the first record",
 	 .help = "The create time of the first record, in epoch milliseconds; later timestamps "
 		 "count from it."},

@@ -72,6 +72,7 @@ struct cluster_args {
 #define OPTS_ADMIN \
 	OPTS_PROPERTY, \
 	{"timeout", OPT_INT, AT(cluster.timeout_ms), .arg = "ms", .min = 1, .max = INT32_MAX, \
+	 .unit = OPT_UNIT_MS, \
 	 .flags = OPT_OWN, .help = "The timeout of each request, including its retries."}
 
 /* The option that every course of the last decade begins with. */

@@ -22,6 +22,7 @@
 	 .needs = "connect-cert", .help = "The private key (PEM) of --connect-cert."},             \
 	{"timeout", OPT_INT, AT(timeout_ms), .arg = "ms", .min = 1, .max = INT32_MAX,              \
 	 .value = "100000",                                                                        \
+	 .unit = OPT_UNIT_MS, \
 	 .help = "The timeout of each request, including its retries, and of --wait."},            \
 	{"command-config", OPT_STRING, AT(cluster.command_config), .arg = "config file",           \
 	 .complete = COMPLETE_FILE, .help = "A properties file, which may set connect.url."},      \

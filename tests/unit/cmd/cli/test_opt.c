@@ -23,7 +23,7 @@ static const struct opt rows[] = {
 	{"partitions", OPT_INT, AT(partitions), .arg = "count", .min = 1, .max = 100,
 	 .help = "Partitions."},
 	{"timeout", OPT_INT, AT(timeout), .arg = "ms", .min = 0, .max = INT64_MAX, .value = "1000",
-	 .help = "Timeout."},
+	 .unit = OPT_UNIT_MS, .help = "Timeout."},
 	{"bootstrap-server", OPT_STRING, AT(server), .arg = "server", .brief = 'b',
 	 .help = "Server."},
 	{"property", OPT_LIST, AT(props), .arg = "prop", .help = "Property."},
