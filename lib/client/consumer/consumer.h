@@ -150,7 +150,8 @@ struct consumer_options {
 	 * nor creates topics. The client may have any role. */
 	bool whole_batches;
 	/* No fetch is sent while this many bytes wait to be handed out, and those in flight ask for
-	 * half as many in all. Not with consumer_pause(). 0: each partition may fetch ahead. */
+	 * half as many in all. What a paused partition has fetched counts too, and can stall the
+	 * others: drop it with consumer_seek(). 0: each partition may fetch ahead. */
 	size_t buffer_bytes;
 	/* The group is a share group. */
 	bool is_share;
