@@ -37,13 +37,13 @@ def models(command, drawn=""):
 
 
 @functools.cache
-def completions(*words):
-    lines = run(KAVKA, "complete", "--", "kavka", *words).splitlines()
+def completions(*words, binary=KAVKA):
+    lines = run(binary, "complete", "--", "kavka", *words).splitlines()
     return [line.split("\t")[0] for line in lines]
 
 
-def options(command):
-    return completions(*command.split(), "--")
+def options(command, binary=KAVKA):
+    return completions(*command.split(), "--", binary=binary)
 
 
 def has_command(command):
@@ -51,9 +51,9 @@ def has_command(command):
     return name in completions(*parents, "")
 
 
-def actions(name):
+def actions(name, binary=KAVKA):
     """The command with each of its verbs or subcommands, or alone if it has none."""
-    text = run(KAVKA, "help", name, "--all")
+    text = run(binary, "help", name, "--all")
     if listing := re.search(r"^(?:Verbs|Subcommands).*\n((?:.+\n)+)", text, re.MULTILINE):
         return [f"{name} {word}" for word in re.findall(r"^  (\S+)", listing[1], re.MULTILINE)]
     return [name]

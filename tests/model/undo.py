@@ -1,7 +1,6 @@
 """Runs the Undo line of a change through a shell. The offsets and configs that the change has
 replaced must return, and nothing else may change."""
 
-import contextlib
 import os
 import re
 import shlex
@@ -9,19 +8,11 @@ import tty
 from concurrent.futures import ThreadPoolExecutor
 
 import state
-from harness import KAVKA, WAIT_S, execute, wait_for, within
+from harness import KAVKA, WAIT_S, execute, read_terminal, wait_for, within
 from question import EXIT_PARTIAL, expect
 
 COMMANDS = ("groups reset", "groups delete", "groups delete-offsets", "streams-reset",
             "configs alter", "configs unset", "topics alter")
-
-
-def read_terminal(fd):
-    data = b""
-    with open(fd, "rb", buffering=0) as terminal, contextlib.suppress(OSError):  # EIO at its end
-        while chunk := terminal.read(4096):
-            data += chunk
-    return data.decode(errors="replace")
 
 
 def run_at_terminal(c, words, env):

@@ -80,6 +80,14 @@ def run(*words, **options):
     return execute(*words, **options).stdout.rstrip("\n")
 
 
+def read_terminal(fd):
+    data = b""
+    with open(fd, "rb", buffering=0) as terminal, contextlib.suppress(OSError):  # EIO at its end
+        while chunk := terminal.read(4096):
+            data += chunk
+    return data.decode(errors="replace")
+
+
 class Response(collections.namedtuple("Response", "status headers text")):
     def json(self):
         return json.loads(self.text or "{}")

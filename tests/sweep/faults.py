@@ -83,6 +83,7 @@ class Proxies(contextlib.ExitStack):
         super().__init__()
         self.fault = fault
         self.requests = collections.Counter()
+        self.responses = set()  # (API, the frame without its correlation id)
         self.lock = threading.Lock()
 
     def kafka(self, address):
@@ -133,6 +134,7 @@ class Proxies(contextlib.ExitStack):
                     response = wire.Request(frame).error_response(failure, ERRORS[api][0])
                 if failure == LOST:
                     return
+                self.responses.add((api, response[4:]))
                 write_frame(client, response)
 
     def _relay_http(self, client, requests, port):

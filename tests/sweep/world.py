@@ -30,14 +30,19 @@ START_S = 600  # for a JVM on a busy machine
 SERVICES = {"registry": "--registry $REGISTRY", "connectors": "--connect $CONNECT"}
 
 
+def login(user, password):
+    return {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
+            "sasl.jaas.config": f'{PLAIN} username="{user}" password="{password}";'}
+
+
 class SecureCluster(Cluster):
     """Clients of the first listener are super users. Node 1 is the only controller."""
 
     broker_listeners = ["PLAINTEXT", "USERS"]
 
-    def __init__(self, directory, kind, broker_count, env):
+    def __init__(self, directory, kind, broker_count, env, binary):
         users = " ".join(f'user_{user}="secret"' for user in ["user", *DENIALS])
-        super().__init__(directory, env=env, configs={
+        super().__init__(directory, binary=binary, env=env, configs={
             "listener.security.protocol.map":
                 "PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
             "sasl.enabled.mechanisms": "PLAIN",
@@ -64,26 +69,35 @@ class World(contextlib.ExitStack):
     """The registry and Connect keep their data on the target of migrations, so that the cluster
     under test is at rest."""
 
+    binary = KAVKA  # of the servers and the cases
+    admin_binary = KAVKA  # of setups and effects
+    configs = {}
+    setup = [*GRANTS, *(denial.acl() for denial in DENIALS), *SHARED]
+
     def start(self, directory, kind, broker_count):
         self.directory = directory
         self.numbers = itertools.count(1)
         self.env = {name: value for name, value in os.environ.items()
                     if name == "PATH" or name.endswith("SAN_OPTIONS")} | {"HOME": str(directory)}
-        self.cluster = self.enter_context(
-            SecureCluster(directory, kind, broker_count, self.env if kind == "kavka" else None))
+        self.cluster = self.enter_context(SecureCluster(
+            directory, kind, broker_count, self.env if kind == "kavka" else None, self.binary))
+        self.cluster.configs |= self.configs
         self.cluster.format()
         self.cluster.start()
-        target = self.enter_context(Broker(directory / "target")).start("kavka.shards=1").address
+        broker = self.enter_context(Broker(directory / "target", binary=self.binary))
+        target = broker.start("kavka.shards=1").address
         registry = f"{HOST}:{free_ports(1)[0]}"
         self.enter_context(Server(directory / "registry")).launch(
-            KAVKA, "registry", "serve", "--wait", "--listen", registry, "-b", target, env=self.env)
-        worker = self.enter_context(Worker(directory / "worker")).start("standalone", target)
+            self.binary, "registry", "serve", "--wait", "--listen", registry, "-b", target,
+            env=self.env)
+        worker = self.enter_context(Worker(directory / "worker", binary=self.binary))
+        worker.start("standalone", target)
         self.variables = {"BROKERS": broker_count, "TARGET": target, "BACKUP": directory / "backup",
                           "REGISTRY": f"http://{registry}", "CONNECT": worker.address}
         self.admin = Run(self, SHARED_SUFFIX).admin
         self.await_brokers()
         wait_for("the registry", lambda: self.admin("registry list", None).returncode == 0)
-        for line in [*GRANTS, *(denial.acl() for denial in DENIALS), *SHARED]:
+        for line in self.setup:
             self.admin(line)
 
     def await_brokers(self):
@@ -115,8 +129,8 @@ class Run:
 
     def admin(self, line, status=0):
         connection = "" if " -b " in line else f"-b {self.world.cluster[1].broker}"
-        return execute(KAVKA, *self._words(line, connection, {}), stdin=INPUT, status=status,
-                       cwd=self.directory, env=self.world.env)
+        return execute(self.world.admin_binary, *self._words(line, connection, {}), stdin=INPUT,
+                       status=status, cwd=self.directory, env=self.world.env)
 
     def settle(self):
         """Apache's broker applies metadata after the controller's response, but in order."""
@@ -159,8 +173,7 @@ class Run:
         broker = self.world.cluster[1].address("USERS")
         user = disturbance if isinstance(disturbance, Denial) else "user"
         password = "wrong" if disturbance == WRONG_PASSWORD else "secret"
-        configs = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
-                   "sasl.jaas.config": f'{PLAIN} username="{user}" password="{password}";'}
+        configs = login(user, password)
         uses = line + SERVICES.get(line.split()[0], "")
         variables = {name: proxies.http(self.world.variables[name])
                      for name in ("REGISTRY", "CONNECT") if f"${name}" in uses}
@@ -182,9 +195,10 @@ class Run:
 
     def _launch(self, words):
         name = [] if words[0].startswith("kafka-") else ["kavka"]
-        return subprocess.Popen([*name, *words], executable=KAVKA, cwd=self.directory, text=True,
-                                errors="replace", env=self.world.env, stdin=subprocess.PIPE,
-                                stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        return subprocess.Popen([*name, *words], executable=self.world.binary, cwd=self.directory,
+                                text=True, errors="replace", env=self.world.env,
+                                stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                stderr=subprocess.PIPE)
 
     def _execute(self, words, may_wait):
         """The status is None if the command was still running."""

@@ -2,6 +2,7 @@
 
 import dataclasses
 import random
+import re
 
 # An option without its dashes, and its value.
 Option = tuple[str, str | None]
@@ -26,6 +27,24 @@ FILES = {
     "formatter.properties": "print.key=true \r\n",
     "offsets.csv": "orders,0,1\r\n",
 }
+# kavka's commands that create what the lines name, and those that show what a line has changed.
+SETUP = [
+    "topics create orders pay-eu --config retention.ms=864000000 --wait",
+    "topics create pay.eu --partitions 2 --wait",
+    *(f"producer {target} -K :" for target in ("orders", "pay-eu", "pay.eu -p 0", "pay.eu -p 1")),
+    "groups --reset-offsets --group billing --group audit --topic orders --topic pay.eu "
+    "--to-offset 2 --execute",
+    "configs --alter --user alice --add-config producer_byte_rate=1000000",
+    "acls add orders * --allow-principal User:alice --producer",
+]
+READS = [
+    "topics --describe --exclude-internal",
+    "acls list --json",
+    "groups --describe --all-groups",
+    *(f"configs --describe --entity-type {types}"
+      for types in ("brokers", "groups", "users", "clients", "users --entity-type clients")),
+    r"consumer --include [^_].* --assign --from-beginning --exit -f '%t/%p/%o/%h/%K:%k/%S:%s\n'",
+]
 PATTERNS = r"orders pay.eu pay.* orders,pay-eu orders|new [\w-.]+eu \p{Lower}+ missing * 'orders'"
 
 
@@ -186,6 +205,16 @@ COMMON_VALUES = {"command-config": "client.properties"}
 def parse(line: str) -> list[Option]:
     return [(name, value if equals else None)
             for name, equals, value in (word.partition("=") for word in line.split(" "))]
+
+
+def words_of(line: list[Option]) -> list[str]:
+    return [word for name, value in line for word in (f"--{name}", value) if word is not None]
+
+
+def options_in_help(text: str) -> dict[str, bool]:
+    """Whether each option in kavka's help takes a value."""
+    return {name: bool(value)
+            for name, value in re.findall(r"^  (?:-\w, )?--([\w.-]+)( \[?<)?", text, re.M)}
 
 
 def blemishes(value: str) -> list[str]:
