@@ -7,6 +7,7 @@ from pathlib import Path
 
 import edits
 import results
+from intended import Intended
 
 
 def edited(text, differences):
@@ -50,6 +51,24 @@ class Results(unittest.TestCase):
     def test_errors_in_a_junit_report_are_failures(self):
         report = '<s><testcase name="a"/><testcase name="b"><error/></testcase></s>'
         self.assertEqual([r.passed for r in results.from_junit(report)], [True, False])
+
+
+class IntendedDifferences(unittest.TestCase):
+    intended = Intended("""[[difference]]
+        reason = "x"
+        trial = "a"
+        shows = ["+out.n[] *"]
+        also_in = ["b*"]
+        may_show = ["-err y"]""")
+
+    def test_a_listed_difference_must_occur_in_its_trial_only(self):
+        self.assertEqual(self.intended.problems("a", ["+out.n[] 1"]), [])
+        self.assertEqual(self.intended.problems("a", ["-err y"]), ["no longer occurs: +out.n[] *"])
+        self.assertEqual(self.intended.problems("b1", []), [])
+
+    def test_an_entry_covers_only_its_trials_and_patterns(self):
+        self.assertEqual(self.intended.problems("b1", ["+out.n[] 1", "-err yz"]), ["-err yz"])
+        self.assertEqual(self.intended.problems("ab", ["+out.n[] 1"]), ["+out.n[] 1"])
 
 
 unittest.main()
