@@ -75,6 +75,8 @@ enum opt_flag {
 	/* Without a verb that takes it, the parser refuses it, ahead of verb_check(). */
 	OPT_NEEDS_VERB = 16,
 	OPT_NO_VERB = 32, /* used instead of a verb, so no verb's help or completion offers it */
+	/* Its letter, a flag in other tools, takes no option or attached text as a value. */
+	OPT_STRICT_BRIEF = 64,
 };
 
 struct opt {

@@ -356,9 +356,17 @@ static bool parse_has_briefs(const struct parse *p, const char *letters)
 		if (!o)
 			return false;
 		if (opt_takes_value(o))
-			break;
+			return !(o->flags & OPT_STRICT_BRIEF) || !letters[1] || letters[1] == '=';
 	}
 	return true;
+}
+
+/* Whether the next word begins with a dash, and is not a negative number. */
+static bool parse_next_has_dash(const struct parse *p)
+{
+	const char *next = p->at < p->argc ? p->argv[p->at] : "";
+
+	return next[0] == '-' && strspn(next + 1, "0123456789") == 0;
 }
 
 /* -e, -c VALUE, -cVALUE and -c=VALUE, also joined as for getopt(3): -eqc5. */
@@ -371,6 +379,8 @@ static int parse_briefs(struct parse *p, const char *letters, struct err *err)
 
 		if (opt_takes_value(o) && *letters)
 			return parse_option(p, o, letters + (*letters == '='), err);
+		if ((o->flags & OPT_STRICT_BRIEF) && parse_next_has_dash(p))
+			return parse_missing(p, o, err);
 		p->run->wants_short_help |= o == &common_opts[COMMON_HELP];
 		rc = parse_option(p, o, NULL, err);
 	}

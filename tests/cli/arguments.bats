@@ -186,3 +186,13 @@ rule_invalid_date()
 	done
 	[ "$(k consumer "$T" --from-beginning --exit -k new | xargs)" = "4 5" ]
 }
+
+@test "arguments: -k takes no option as its key" {
+	for words in '-k --exit' '-k -eq' -ke -keys; do
+		# shellcheck disable=SC2086 # several words
+		run -2 k consumer "$T" --group "$T" --timeout-ms 1 $words
+	done
+	run -2 k copy "$T" "$T.copy" -k --dry-run
+	k consumer "$T" --exit -k -1
+	k consumer "$T" --exit --key -e
+}

@@ -100,7 +100,10 @@ static void man_row(struct out *out, const struct opt *o, bool has_apache)
 		man_text(out, *o->value ? o->value : "empty");
 		out_text(out, ".\n");
 	}
-	if (o->old) {
+	if (o->old && strlen(o->old) == 1) {
+		out_text(out, "Also");
+		man_list(out, "-", o->old);
+	} else if (o->old) {
 		out_text(out, "Old spelling:");
 		man_list(out, "--", o->old);
 	}

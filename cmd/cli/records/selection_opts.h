@@ -14,7 +14,8 @@ struct selection_args {
 /* For a command whose arguments have a `selection` field. */
 /* clang-format off */
 #define OPTS_SELECTION \
-	{"key", OPT_STRING, AT(selection.key), .arg = "key", .brief = 'k', .flags = OPT_OWN, \
+	{"key", OPT_STRING, AT(selection.key), .arg = "key", .brief = 'k', \
+	 .flags = OPT_OWN | OPT_STRICT_BRIEF, \
 	 .summary = "Only records with this key", \
 	 .help = "Select records with exactly this key."}, \
 	{"grep", OPT_STRING, AT(selection.grep), .arg = "regex", .flags = OPT_OWN, \
