@@ -58,7 +58,7 @@ offsets()
 	[ "$(offsets lecture-0 --offset end)" = "" ]
 	run --separate-stderr records lecture-0 --offset soon
 	expect 2
-	err_has "invalid offset 'soon': expected an offset, beginning, end, -N or @TIME"
+	err_has "invalid offset 'soon': expected an offset, end, or a time"
 }
 
 @test "cat: a time applies to old message formats, and may be before 1970" {

@@ -48,7 +48,8 @@ int place_opt_parse(const struct run *run, const char *option, const char *text,
 	if (!(flags & PLACE_OPT_ANY) &&
 	    (out->kind == PLACE_NONE || out->kind == PLACE_STORED || out->kind == PLACE_STOP_TIME))
 		rc = err_set(err, E_INVALID,
-			     "invalid offset '%s': expected an offset, beginning, end, -N or @TIME",
+			     "invalid offset '%s': expected an offset, end, or a time such as 1h "
+			     "or 2026-08-01",
 			     text);
 	if (out->kind == PLACE_OFFSET)
 		place_opt_warn_of_time(run, option, out->value);
