@@ -32,6 +32,8 @@ static void delete_prepare(struct call *call, int16_t version)
 	WIRE_INIT(delete_topics_request, r);
 	r->timeout_ms = d->timeout_ms;
 	call->is_repeatable = d->ids && version >= 6;
+	if (call->is_repeatable)
+		call->version_min = 6; /* the next controller may be older */
 	if (version < 6) {
 		r->topic_names = d->names.items;
 		r->topic_names_count = (int32_t)d->names.count;
@@ -63,7 +65,8 @@ static const struct uuid *delete_ids(struct topics *t, const struct topic_names 
 	return ids;
 }
 
-/* The result for an id may lack the name. An unknown id means that the topic is deleted. */
+/* The result for an id may lack the name. An unknown id means that the topic is deleted; Kafka
+ * 2.8 with ZooKeeper may report it as an unknown topic. */
 static void delete_resolve_ids(const struct delete_call *d)
 {
 	const struct delete_topics_response *response = d->call.response;
@@ -74,7 +77,8 @@ static void delete_resolve_ids(const struct delete_call *d)
 		for (size_t n = 0; r->name.len == 0 && n < d->names.count; n++)
 			if (uuid_eq(d->ids[n], r->topic_id))
 				r->name = d->names.items[n];
-		if (r->error_code == KERR_UNKNOWN_TOPIC_ID)
+		if (r->error_code == KERR_UNKNOWN_TOPIC_ID ||
+		    (r->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION && d->call.was_sent))
 			r->error_code = KERR_NONE;
 	}
 }

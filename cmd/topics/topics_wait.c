@@ -16,12 +16,22 @@
 
 /* ---- Partitions ------------------------------------------------------------------------------ */
 
+/* An id is zero before Kafka 2.8, and may be if the topic has an error. */
+static bool topic_is_recreated(const struct topics *t, const struct metadata_response_topic *now)
+{
+	const struct metadata_response_topic *old = metadata_index_topic(&t->metadata, now->name);
+
+	return old && !uuid_is_zero(old->topic_id) && !uuid_is_zero(now->topic_id) &&
+	       !uuid_eq(old->topic_id, now->topic_id);
+}
+
 static bool wait_is_over(const struct topics *t, const struct metadata_response_topic *topic)
 {
 	int64_t least = verb_is(t->run, "alter") ? t->args->partitions : 1;
 
 	if (verb_is(t->run, "delete"))
-		return topic->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+		return topic->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION ||
+		       topic_is_recreated(t, topic);
 	if (topic->error_code != KERR_NONE || topic->partitions_count < least)
 		return false;
 	for (int32_t p = 0; p < topic->partitions_count; p++) {

@@ -38,6 +38,20 @@ has_overrides()
 	out_has "PartitionCount: 2"
 }
 
+@test "the retry of delete --if-exists accepts an unknown topic, but no other error" {
+	run -0 timeout 60 python3 "$BATS_TEST_DIRNAME/recreated_topic.py" "$BROKER" "$T-eu" \
+		UNKNOWN_TOPIC_OR_PARTITION
+	out_has "Deleted topic $T-eu."
+	run -1 timeout 60 python3 "$BATS_TEST_DIRNAME/recreated_topic.py" "$BROKER" "$T-eu" \
+		TOPIC_AUTHORIZATION_FAILED
+	out_has "exit status 4"
+}
+
+@test "the retry of delete --if-exists does not fall back to names" {
+	run -1 timeout 60 python3 "$BATS_TEST_DIRNAME/recreated_topic.py" "$BROKER" "$T-eu" old
+	out_has "DeleteTopics"
+}
+
 @test "a period in the name of a missing topic is not a wildcard" {
 	k topics delete "$T.eu" --wait
 	run -0 --separate-stderr k topics delete "$T.eu" --if-exists
