@@ -3,7 +3,7 @@ import { charts } from "./chart.js";
 import { el, linkTo, setText, showEach } from "./dom.js";
 import { openDialog, timeInput } from "./dialog.js";
 import { changeProps } from "./protect.js";
-import { about, cluster } from "./server.js";
+import { about, absentGroupText, cluster } from "./server.js";
 import { shellShow } from "./shell.js";
 import { table } from "./table.js";
 import { count, duration, instant, partitionName, rate, unknown } from "./words.js";
@@ -43,7 +43,6 @@ function allGroups() {
 	});
 	const groups = table({
 		label: "Consumer groups",
-		empty: "No group matches. Start one with: kavka consumer TOPIC --group NAME",
 		key: (group) => group.group,
 		columns: [
 			["Group", (group) => group.group, linkTo("groups")],
@@ -66,6 +65,7 @@ function allGroups() {
 			cluster.groups.filter(({ group, state, type }) =>
 				[group, state, type].some((text) => text?.toLowerCase().includes(wanted)),
 			),
+			absentGroupText("No group matches. Start one with: kavka consumer TOPIC --group NAME"),
 		);
 	}
 
@@ -228,7 +228,6 @@ function oneGroup(group) {
 	const members = el("ul.cards");
 	const offsets = table({
 		label: "Offsets",
-		empty: "The group has no committed offsets.",
 		key: partition,
 		columns: [
 			["Partition", partition],
@@ -254,10 +253,10 @@ function oneGroup(group) {
 				? `${now.state ?? unknown}. Its coordinator is broker ${now.coordinator}.` +
 						(kinds[now.type?.toLowerCase()] ?? "") +
 						(now.members === 0 ? " It has no active members." : "")
-				: "The group does not exist.",
+				: absentGroupText("The group does not exist."),
 		);
 		rows = now ? offsetRows(now) : [];
-		offsets.update(rows);
+		offsets.update(rows, now ? "The group has no committed offsets." : "");
 		trends.update();
 		membersTitle.hidden = all.length === 0;
 		showEach(members, all, ({ member }) => member, memberCard);

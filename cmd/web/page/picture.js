@@ -10,7 +10,7 @@
 import { brokerBox, countReplicas, groupBox, readers, roles } from "./boxes.js";
 import { chooser, topicRanking } from "./chooser.js";
 import { el, setAttribute, setText, showEach, svg } from "./dom.js";
-import { outOfSync } from "./server.js";
+import { absentGroupText, outOfSync } from "./server.js";
 import { shellShow } from "./shell.js";
 import { list, partitionName, rate, some } from "./words.js";
 
@@ -253,7 +253,7 @@ export function makePicture(chosen, changed, overflows = () => false) {
 		setText(
 			more,
 			all.length === 0
-				? "No consumer group is consuming these topics."
+				? absentGroupText("No consumer group is consuming these topics.")
 				: all.length > memberCount
 					? `and ${some(all.length - memberCount, "more consumer")}`
 					: "",

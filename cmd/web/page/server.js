@@ -80,6 +80,13 @@ export async function run(order, signal) {
 	});
 }
 
+/* Returns `text`, which reports that a group is absent, only if all groups could be listed. */
+export function absentGroupText(text) {
+	return cluster.groupsStatus === "unreachable"
+		? "Groups are unknown while their coordinator is unavailable."
+		: text;
+}
+
 /* The replicas of a partition that have fallen behind, unlike those that a move is adding. */
 export function outOfSync({ replicas, isr, addingReplicas = [] }) {
 	return replicas.filter((id) => !isr.includes(id) && !addingReplicas.includes(id));

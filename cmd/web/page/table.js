@@ -16,7 +16,7 @@ export function segments(text) {
  * the value is shown; `kind` may be "number", "actions" for buttons, and "minor" for what phones
  * leave out, and "optional" for a column that is hidden while no item defines its value.
  * Only "prose" wraps, and a "narrow" column has a vertical title.
- * `key(item)` names a row. Gives { node, update(items) }. */
+ * `key(item)` names a row. Gives { node, update(items, emptyText = empty) }. */
 export function table({ label, columns, key, empty }) {
 	let items = [];
 	let sorted = null;
@@ -97,7 +97,8 @@ export function table({ label, columns, key, empty }) {
 			nothing,
 			more,
 		),
-		update(now) {
+		update(now, emptyText = empty) {
+			setText(nothing, emptyText ?? "");
 			items = now;
 			draw();
 		},
