@@ -3,7 +3,6 @@
 #include "cmd/web/changes.h"
 
 #define FEED_BYTES_PER_MS 40
-#define FEED_PAUSE_MS_MAX 10000
 
 void feed_init(struct feed *f, const char *whole_event, const char *changes_event)
 {

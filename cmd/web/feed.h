@@ -8,6 +8,8 @@
 
 #include "cmd/web/sse.h"
 
+#define FEED_PAUSE_MS_MAX 10000
+
 struct feed {
 	const char *whole_event, *changes_event;
 	json_t *state;    /* NULL: none */

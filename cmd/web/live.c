@@ -13,9 +13,8 @@
  * LIVE_SAMPLE_MS, the next one waits only LIVE_NODE_MS for each node. */
 #define LIVE_NODE_MS 1000
 #define LIVE_SAMPLE_MS 1200
-/* The interval is at least this multiple of a sample's CPU time, up to the maximum. */
+/* The interval is at least this multiple of a sample's CPU time, up to FEED_PAUSE_MS_MAX. */
 #define LIVE_COST_FACTOR 16
-#define LIVE_INTERVAL_MS_MAX 10000
 /* The number of past events that a new viewer receives. */
 #define LIVE_EVENTS_BEFORE 50
 
@@ -39,14 +38,14 @@ static int64_t live_cpu_ms(void)
 	return (int64_t)clock() / (CLOCKS_PER_SEC / 1000);
 }
 
-/* After a sample is encoded: bounds both the CPU time and each viewer's bandwidth. */
-static int64_t live_interval_ms(struct live *l)
+int64_t live_interval_ms(struct live *l, int64_t cost_ms)
 {
 	int64_t pause_ms = MAX(feed_pause_ms(&l->feed), (int64_t)LIVE_INTERVAL_MS);
-	int64_t cost_ms = live_cpu_ms() - l->began_cpu_ms;
 
+	if (l->began_ms < l->stale_until_ms)
+		return LIVE_INTERVAL_MS;
 	pause_ms = MAX(pause_ms, cost_ms * LIVE_COST_FACTOR);
-	return MIN(pause_ms, (int64_t)LIVE_INTERVAL_MS_MAX);
+	return MIN(pause_ms, (int64_t)FEED_PAUSE_MS_MAX);
 }
 
 static void live_due(struct timer *t)
@@ -63,6 +62,14 @@ static void live_schedule(struct live *l, int64_t interval_ms)
 {
 	client_timer_start(l->client, &l->timer,
 			   MAX(l->began_ms + interval_ms - clock_mono_ms(), 0));
+}
+
+void live_refresh(struct live *l)
+{
+	/* The change takes a moment to reach all brokers. */
+	l->stale_until_ms = clock_mono_ms() + LIVE_INTERVAL_MS;
+	if (!list_empty(&l->viewers) && !l->sampler.is_running)
+		live_schedule(l, LIVE_INTERVAL_MS);
 }
 
 static void live_wake(struct live *l)
@@ -112,7 +119,7 @@ static void live_sampled(struct sampler *s, int rc)
 	if (list_empty(&l->viewers))
 		return;
 	live_encode(l);
-	live_schedule(l, live_interval_ms(l));
+	live_schedule(l, live_interval_ms(l, live_cpu_ms() - l->began_cpu_ms));
 	if (rc == 0)
 		logs_sample(&l->logs, model_now(&l->model));
 	live_wake(l);

@@ -23,6 +23,7 @@ struct live {
 	struct sampler sampler;
 	struct timer timer;
 	int64_t began_ms, began_cpu_ms; /* of the last sample */
+	int64_t stale_until_ms;         /* a sample that began earlier may lack a change */
 	struct list_node viewers;
 	struct state_cuts cuts;
 	/* The last sample; empty without viewers. */
@@ -37,6 +38,12 @@ void live_init(struct live *l);
 void live_stop(struct live *l);
 /* After the server has ended. */
 void live_fini(struct live *l);
+
+/* From the start of the last sample, which took `cost_ms` of CPU time, to that of the next. Bounds
+ * both the CPU time and each viewer's bandwidth. */
+int64_t live_interval_ms(struct live *l, int64_t cost_ms);
+/* A command has changed the cluster: samples soon, whatever the cost. */
+void live_refresh(struct live *l);
 
 struct live_format {
 	bool has_changes;   /* the state and its changes, instead of a report of each sample */

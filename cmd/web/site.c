@@ -298,6 +298,8 @@ static void request_ran(struct child *c)
 
 	r->web->child_count--;
 	list_remove(&r->link);
+	if (r->order.changes_cluster)
+		live_refresh(&r->web->live);
 	answer_ran(r);
 	http_call_resume(r->call);
 	request_wake(r->web);

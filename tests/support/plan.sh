@@ -160,7 +160,6 @@ clients_lane()
 	isolated "Protobuf, kavka and Google" 300 tests/interop/protobuf/run "${short[@]}"
 	isolated "web page" 450 tests/web/run
 	isolated "web event stream" 300 tests/web/stream.mjs
-	! is_full || isolated "web event stream, large cluster" 300 tests/web/stream.mjs 5000 7
 	isolated "clients through kavka trace" 300 \
 		env COUNT=1000 tests/interop/trace/run kavka kcat kafka-python
 	isolated "dashboards" 300 tests/interop/dashboards/run

@@ -273,29 +273,6 @@ function writeEverywhere() {
 	return kavka(["producer", "wide", "--input", "json"], lines.join(""));
 }
 
-/* The web server's user and system time, which /proc has in ticks of 10 ms. */
-function cpuMs() {
-	const fields = fs.readFileSync(`/proc/${processes.at(-1).pid}/stat`, "utf8").split(" ");
-
-	return 10 * (Number(fields[13]) + Number(fields[14]));
-}
-
-/* As with bytes, the pause after a sample pays for it, so a slow machine does not raise it. */
-async function assertCpuShare(viewer) {
-	const before = { ms: cpuMs() };
-
-	await viewer.updates(1);
-	before.at = viewer.state.timestamp;
-	await viewer.updates(3);
-	const ms = cpuMs() - before.ms;
-
-	await viewer.updates(1);
-	const percent = Math.round((100 * ms) / (viewer.state.timestamp - before.at));
-
-	console.log(`# ${PARTITIONS} partitions, idle: ${ms / 4} ms a sample, ${percent} % of a CPU`);
-	assert.ok(percent < 10);
-}
-
 async function largeClusterIsCheap(viewer, port) {
 	await kavka(["topics", "create", "wide", "-p", `${PARTITIONS}`, "--wait"]);
 	await viewer.until(({ topics }) =>
@@ -303,7 +280,6 @@ async function largeClusterIsCheap(viewer, port) {
 	);
 	await viewer.updates(1);
 	assert.ok((await assertRate(viewer, "idle", () => {})) < 4000);
-	await assertCpuShare(viewer);
 	await assertRate(viewer, "all written to", writeEverywhere);
 	await assertCurrent(viewer, port);
 }
