@@ -1,5 +1,6 @@
 #include "range/tail.h"
 
+#include "client/admin/batch_deadline.h"
 #include "client/admin/peek.h"
 
 #include <stdlib.h>
@@ -10,6 +11,9 @@
  * this many offsets, and this many times as many as the sample. */
 #define RANGE_OFFSETS_MIN 2000
 #define RANGE_FACTOR_MIN 4
+/* ListOffsets may search remote segments, and so wait for a store that the tail does not need. */
+#define LOOKUP_MS 1000
+#define LOOKUP_ROUND_TRIPS 6
 
 struct sample {
 	int64_t *timestamps;
@@ -127,8 +131,14 @@ int tail_narrow(struct client *client, bool read_committed, int64_t record_count
 	int rc = tail_sample(&batch, read_committed, record_count, narrow, count, &oldest_ms,
 			     &ignored);
 
-	if (rc == 0 && oldest_ms > 0)
+	if (rc == 0 && oldest_ms > 0) {
+		struct batch_deadline deadline;
+
+		batch_deadline_start(&deadline, &batch,
+				     LOOKUP_MS + LOOKUP_ROUND_TRIPS * client_round_trip_ms(client));
 		rc = bounds_skip_older(&batch, oldest_ms, narrow, count, &ignored);
+		batch_deadline_stop(&deadline);
+	}
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		if (!narrow[i].error)
 			parts[i] = narrow[i];

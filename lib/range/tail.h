@@ -11,7 +11,7 @@
 
 /* Given resolved bounds, advances log_start_offset and start_offset past records that cannot be
  * among the newest `record_count`. A partition that fails keeps its bounds, so that reading it
- * reports the failure. 0 or E_INTERRUPTED. */
+ * reports the failure. So does one whose lookup is slow. 0 or E_INTERRUPTED. */
 MUST_USE int tail_narrow(struct client *client, bool read_committed, int64_t record_count,
 			 struct bounds *parts, size_t count, struct err *err);
 

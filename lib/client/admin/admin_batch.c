@@ -1,6 +1,7 @@
 #include "client/admin/admin_batch.h"
 
 #include "base/mem.h"
+#include "client/admin/batch_deadline.h"
 #include "client/client_int.h"
 
 #define CHECK_INTERVAL_MS 250
@@ -141,4 +142,26 @@ int admin_batch_await(struct admin_batch *b, struct call *call, struct err *err)
 	if (call->rc < 0 && err)
 		*err = call->err;
 	return call->rc;
+}
+
+static void batch_deadline_expire(struct timer *timer)
+{
+	const struct batch_deadline *d = CONTAINER_OF(timer, struct batch_deadline, timer);
+	const struct admin_batch *b = d->batch;
+
+	for (size_t i = 0; i < b->count; i++)
+		if (b->calls[i]->state != CALL_DONE)
+			batch_abandon(b->calls[i]);
+	client_timer_start(b->client, timer, d->timeout_ms);
+}
+
+void batch_deadline_start(struct batch_deadline *d, struct admin_batch *b, int64_t timeout_ms)
+{
+	*d = (struct batch_deadline){b, {.fire = batch_deadline_expire}, timeout_ms};
+	client_timer_start(b->client, &d->timer, timeout_ms);
+}
+
+void batch_deadline_stop(struct batch_deadline *d)
+{
+	client_timer_stop(d->batch->client, &d->timer);
 }
