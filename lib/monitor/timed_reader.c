@@ -8,6 +8,12 @@
 #define BUDGET_MS 900
 /* A first step gets about half, and may need a new connection and as many round trips again. */
 #define BUDGET_ROUND_TRIPS 40
+/* A step tolerates silence for a grace period plus these round trips. The grace period is shorter
+ * once it has expired, since each later step is likely to wait for the same broker. */
+#define SILENCE_ROUND_TRIPS 3
+#define GRACE_MS 1200
+#define GRACE_AGAIN_MS 200
+#define WATCHDOG_INTERVAL_MS 50
 #define GROUP_COUNT_MAX 10000
 #define PARTITION_COUNT_MAX 10000
 
@@ -19,6 +25,24 @@ static void timed_reader_expire(struct timer *timer)
 	client_interrupt(r->batch.client);
 	/* An interrupt ends only one wait. */
 	client_timer_start(r->batch.client, timer, 1);
+}
+
+/* Counts intervals, so that time in which this process is busy or not scheduled is not silence. */
+static void timed_reader_watch(struct timer *timer)
+{
+	struct timed_reader *r = CONTAINER_OF(timer, struct timed_reader, watchdog);
+	struct client *client = r->batch.client;
+
+	r->silence_ms += WATCHDOG_INTERVAL_MS;
+	if (client_progress_ms(client) >= r->checked_ms)
+		r->silence_ms = 0;
+	r->checked_ms = clock_mono_ms();
+	if (r->silence_ms < r->grace_ms + SILENCE_ROUND_TRIPS * client_round_trip_ms(client)) {
+		client_timer_start(client, timer, WATCHDOG_INTERVAL_MS);
+		return;
+	}
+	r->grace_ms = GRACE_AGAIN_MS;
+	timed_reader_expire(&r->timer);
 }
 
 static int64_t timed_reader_budget_ms(struct client *client, int64_t timeout_ms)
@@ -38,6 +62,9 @@ void timed_reader_init(struct timed_reader *r, struct client *client, int64_t ti
 		.group_count_max = timeout_ms > 0 ? SIZE_MAX : GROUP_COUNT_MAX,
 		.partition_count_max = timeout_ms > 0 ? SIZE_MAX : PARTITION_COUNT_MAX,
 		.timer.fire = timed_reader_expire,
+		.watchdog.fire = timed_reader_watch,
+		.grace_ms = GRACE_MS,
+		.has_timeout = timeout_ms > 0,
 		.deadline_ms = clock_mono_ms() + timed_reader_budget_ms(client, timeout_ms),
 	};
 	admin_batch_init(&r->batch, client, true);
@@ -47,6 +74,7 @@ void timed_reader_init(struct timed_reader *r, struct client *client, int64_t ti
 static void timed_reader_end_step(struct timed_reader *r)
 {
 	client_timer_stop(r->batch.client, &r->timer);
+	client_timer_stop(r->batch.client, &r->watchdog);
 	client_sleep(r->batch.client, 0); /* consumes a pending interrupt */
 }
 
@@ -62,6 +90,9 @@ void timed_reader_step(struct timed_reader *r, int percent)
 	timed_reader_end_step(r);
 	client_timer_start(r->batch.client, &r->timer,
 			   (r->deadline_ms - clock_mono_ms()) * percent / 100);
+	r->silence_ms = 0;
+	if (!r->has_timeout)
+		client_timer_start(r->batch.client, &r->watchdog, WATCHDOG_INTERVAL_MS);
 }
 
 void timed_reader_read(struct timed_reader *r, struct cluster_state *s, unsigned parts, int percent)

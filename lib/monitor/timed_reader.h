@@ -21,12 +21,15 @@ struct timed_reader {
 	bool is_cut_short;                           /* by the time or these limits */
 
 	/* private */
-	struct timer timer;
-	int64_t deadline_ms;
+	struct timer timer, watchdog;
+	int64_t deadline_ms, checked_ms;
+	int64_t silence_ms, grace_ms;
+	bool has_timeout;
 };
 
 /* The budget is under a second, plus the round trips to a distant cluster, which the client must
- * have measured by now. A positive `timeout_ms` replaces it and lifts the limits. */
+ * have measured by now. A step also ends once all brokers are silent for a second and a few round
+ * trips. A positive `timeout_ms` replaces both and lifts the limits. */
 void timed_reader_init(struct timed_reader *r, struct client *client, int64_t timeout_ms);
 void timed_reader_fini(struct timed_reader *r);
 
