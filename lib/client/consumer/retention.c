@@ -26,8 +26,8 @@
 #define COMMIT_OFFSETS_MAX 1000
 /* For each request's worth of offsets. Leaves time to leave the group after a signal. */
 #define TIMEOUT_MS 3000
-/* For reading the broker's retention. Expiry closes the connection, which unblocks the commit. */
-#define PROBE_TIMEOUT_MS (TIMEOUT_MS / 2)
+/* Added to that: enough to connect and log in again. */
+#define TIMEOUT_ROUND_TRIPS 8
 /* Transaction markers follow their commit within milliseconds. */
 #define BACKOFF_MS_MIN 5
 #define BACKOFF_MS_MAX 200
@@ -144,6 +144,11 @@ static bool retention_owns_partitions(const struct retention *r)
 	       m->generation == r->generation && m->lost_count == r->lost_count;
 }
 
+static int64_t retention_timeout_ms(const struct retention *r)
+{
+	return TIMEOUT_MS + TIMEOUT_ROUND_TRIPS * client_round_trip_ms(r->consumer->client);
+}
+
 /* Sends r->call to the coordinator and waits. The caller frees the response. */
 static int retention_call(struct retention *r)
 {
@@ -195,16 +200,17 @@ static int retention_probe_broker(struct retention *r)
 					   .keys = &key,
 					   .key_count = 1};
 
+	/* An attempt that expires closes the connection, which unblocks the commit. */
 	r->call = (struct call){.api_key = API_DESCRIBE_CONFIGS,
 				.request = admin_configs_request(&r->arena, &query),
-				.attempt_ms = PROBE_TIMEOUT_MS,
+				.attempt_ms = retention_timeout_ms(r) / 2,
 				.no_retry = true};
 
 	const int rc = retention_call(r);
 	const struct describe_configs_response *response = r->call.response;
 
 	/* An unanswered probe must not use up the time of the commit. */
-	r->deadline_ms = client_now(r->consumer->client) + TIMEOUT_MS;
+	r->deadline_ms = client_now(r->consumer->client) + retention_timeout_ms(r);
 	r->broker_ms = 0;
 	if (rc == 0 && response->results_count == 1) {
 		const struct str value = admin_configs_value(response->results, key);
@@ -298,7 +304,7 @@ static int retention_repeat(struct retention *r, const struct position *wanted, 
 
 	r->wanted = wanted;
 	r->wanted_count = count;
-	r->deadline_ms = client_now(client) + TIMEOUT_MS;
+	r->deadline_ms = client_now(client) + retention_timeout_ms(r);
 	for (int64_t backoff_ms = BACKOFF_MS_MIN;;
 	     backoff_ms = MIN(2 * backoff_ms, BACKOFF_MS_MAX)) {
 		int rc = retention_attempt(r);
