@@ -211,7 +211,9 @@ static void check_common_options(const struct command *const *tools)
 		if (opt_has(c, "profile"))
 			check_accepts(c, "--timeout=5s", "timeout-ms");
 		for (const struct opt *o = c->opts; o->name; o++) {
-			snprintf(option, sizeof(option), "-q%c%s", o->brief, o->arg ? "1" : "");
+			const char *value = o->flags & OPT_STRICT_BRIEF ? "=1" : "1";
+
+			snprintf(option, sizeof(option), "-q%c%s", o->brief, o->arg ? value : "");
 			if (o->brief)
 				check_accepts(c, option, o->name);
 			snprintf(option, sizeof(option), "--%s=5s", o->name);
