@@ -192,7 +192,7 @@ selects()
 
 @test "consumer: reads a topic that it has waited for from the beginning, unless told otherwise" {
 	local topic=$T.late name pids=()
-	local -A options=(
+	local -A consumers=(
 		[plain]="$topic" [partition]="$topic -p 0" [pattern]="--include $topic.*"
 		[group]="$topic -G $T" [end]="$topic --offset end"
 		[latest]="$topic --command-property auto.offset.reset=latest")
@@ -200,17 +200,17 @@ selects()
 	all_have_read()
 	{
 		kavka producer "$topic" --value later
-		for name in "${!options[@]}"; do [ -s "$name" ] || return; done
+		for name in "${!consumers[@]}"; do [ -s "$name" ] || return; done
 	}
 
-	for name in "${!options[@]}"; do
+	for name in "${!consumers[@]}"; do
 		# shellcheck disable=SC2086 # several options
-		"$KAVKA_BIN" consumer ${options[$name]} -b "$BROKER" -c 1 --timeout-ms 100000 \
+		"$KAVKA_BIN" consumer ${consumers[$name]} -b "$BROKER" -c 1 --timeout-ms 100000 \
 			--command-property allow.auto.create.topics=false \
 			--command-property metadata.max.age.ms=200 >"$name" 2>"$name.err" 3>&- &
 		pids+=($!)
 	done
-	for name in "${!options[@]}"; do
+	for name in "${!consumers[@]}"; do
 		wait_for 60 grep -qF "$topic" "$name.err"
 	done
 	kill -STOP "${pids[@]}"
