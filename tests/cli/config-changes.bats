@@ -144,6 +144,7 @@ reports_loss()
 		yes unset long retention.ms
 		no  set both cleanup.policy=compact
 		yes set long cleanup.policy=compact
+		no  set table retention.ms=1d
 		yes set table retention.ms=30d cleanup.policy=delete
 		no  set table delete.retention.ms=2d
 		yes set table retention.ms=30d delete.retention.ms=1h

@@ -66,7 +66,7 @@ int config_undo_read(struct config_alter *c, struct err *err)
 	const struct entity_type *type = c->entities->types[0];
 	struct config_diff *blank = arena_array(c->arena, change_count + 1, sizeof(*blank));
 	struct str *keys = arena_array(c->arena, change_count + 1, sizeof(*keys));
-	const struct config_query query = {
+	struct config_query query = {
 		.type = type->resource,
 		.names = names,
 		.count = count,
@@ -84,6 +84,8 @@ int config_undo_read(struct config_alter *c, struct err *err)
 		blank[i] = diff_of_change(c->arena, type->resource, &c->changes->items[i]);
 		keys[i] = blank[i].name;
 	}
+	if (type->resource == CONFIG_RESOURCE_TOPIC)
+		keys[query.key_count++] = STR_LIT("cleanup.policy");
 	c->diffs = arena_array(c->arena, count + 1, sizeof(*c->diffs));
 	admin_batch_init(&batch, c->client, true);
 	admin_configs_start(&stream, &batch, &query);
@@ -101,6 +103,8 @@ int config_undo_read(struct config_alter *c, struct err *err)
 		denials_end_probe();
 		if (rc < 0 || result->error_code != KERR_NONE)
 			continue;
+		entity->is_only_compacted =
+			str_is(admin_configs_value(result, STR_LIT("cleanup.policy")), "compact");
 		for (size_t k = 0; k < entity->count; k++)
 			diff_set_old(c->arena, &entity->configs[k], source, result);
 	}
@@ -245,7 +249,8 @@ static bool values_eq(struct str a, struct str b)
 }
 
 /* Whether the config has changed and can be changed back. Reports what is lost. */
-static bool revert_check(struct config_alter *c, const struct config_diff *d)
+static bool revert_check(struct config_alter *c, const struct config_diff *d,
+			 bool is_only_compacted)
 {
 	struct str before = str_is_null(d->old_value) ? d->inherited : d->old_value;
 	struct str after = str_is_null(d->new_value) ? d->inherited : d->new_value;
@@ -260,6 +265,10 @@ static bool revert_check(struct config_alter *c, const struct config_diff *d)
 	if (obstacle)
 		undo_cannot_restore(&c->undo, arena_printf(c->arena, "the old %s, which %s",
 							   d->name.data, obstacle));
+	/* These limits need the policy `delete`, whose addition is reported by itself. */
+	if (is_only_compacted &&
+	    (str_is(d->name, "retention.ms") || str_is(d->name, "retention.bytes")))
+		return !obstacle;
 	if (proposal_config_deletes(d->name, before.data, after.data))
 		undo_cannot_restore(&c->undo, before.data && after.data
 						      ? "records that the new configs delete"
@@ -288,14 +297,17 @@ static void revert_entities(struct config_alter *c, const struct entity_diff *en
 	bool needs_file = false; /* --add-config drops square brackets */
 	struct undo *u = &c->undo;
 	const char *path = NULL;
+	bool is_only_compacted = true;
 	struct out file;
 
+	for (size_t i = 0; i < count; i++)
+		is_only_compacted &= entities[i].is_only_compacted;
 	out_init(&file, SIZE_MAX / 2);
 	for (size_t i = 0; i < entities->count; i++) {
 		const char *name = entities->configs[i].name.data;
 		const char *value = entities->configs[i].old_value.data;
 
-		if (!revert_check(c, &entities->configs[i]))
+		if (!revert_check(c, &entities->configs[i], is_only_compacted))
 			continue;
 		if (!value) {
 			text_list_add(&unset, "%s", name);

@@ -20,6 +20,7 @@ struct entity_diff {
 	struct config_diff *configs;
 	size_t count;
 	bool is_accepted;
+	bool is_only_compacted; /* a topic, before the change */
 };
 
 /* Before the change: fills c->diffs, if they will be shown. 0 or E_INTERRUPTED: any other failure
