@@ -92,6 +92,8 @@ struct shard {
 	const struct image *quorum_credentials;
 	const struct config *config;	/* current broker configs */
 	struct metrics *metrics;	/* metrics/metrics.h: this shard's counters */
+	struct client_table *clients;      /* clients/client_table.h; NULL without listeners */
+	struct login_table *failed_logins; /* clients/login_table.h; likewise */
 	struct replica_set *replicas;
 	struct group_coordinator *groups;
 	struct txn_coordinator *txns;
