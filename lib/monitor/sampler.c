@@ -13,7 +13,8 @@ static void quorum_answer(struct sampler *s, struct ask *ask);
 
 void sampler_init(struct sampler *s, struct client *client)
 {
-	*s = (struct sampler){.client = client, .node_ms = SAMPLER_NODE_MS, .preferred_id = -1};
+	*s = (struct sampler){.client = client, .node_ms = SAMPLER_NODE_MS};
+	s->preferred_id = s->quorum_relay_id = -1;
 	arena_init(&s->arena);
 	list_init(&s->asks);
 	list_init(&s->readers);
@@ -48,7 +49,8 @@ static void ask_judge(struct sampler *s, const struct ask *ask)
 {
 	struct top_broker *b = ask->node_id >= 0 ? snapshot_broker(s->into, ask->node_id) : NULL;
 
-	if (!b)
+	/* A relayed request times out if the controller is unreachable. */
+	if (!b || ask->call.api_key == API_DESCRIBE_QUORUM)
 		return;
 	/* Not to have an API is an answer. */
 	b->state = ask->call.rc == 0 || ask->call.rc == E_UNSUPPORTED ? BROKER_UP : BROKER_SILENT;
@@ -130,7 +132,7 @@ static void sampler_ask_cluster(struct sampler *s)
 
 static void sampler_ask_quorum(struct sampler *s)
 {
-	struct ask *ask = sampler_ask(s, s->preferred_id, API_DESCRIBE_QUORUM,
+	struct ask *ask = sampler_ask(s, s->quorum_relay_id, API_DESCRIBE_QUORUM,
 				      quorum_request(&s->arena), quorum_answer);
 
 	s->quorum = (struct fact){0};
@@ -253,6 +255,8 @@ static void quorum_answer(struct sampler *s, struct ask *ask)
 	const struct describe_quorum_response_partition_data *p;
 	int32_t *voters;
 
+	if (ask->node_id < 0)
+		s->quorum_relay_id = ask->call.node_id;
 	/* An Apache broker does not answer at all while there is no leader. */
 	if (ask->call.rc == E_TIMEOUT)
 		s->into->quorum_fault = STR_LIT("no controller responds");
@@ -453,10 +457,7 @@ static void sampler_take_brokers(struct sampler *s)
 	into->brokers = all;
 	into->broker_count = count;
 	s->silent_count = 0;
-	s->preferred_id = -1;
 	for (int32_t i = 0; i < count; i++) {
-		if (all[i].id == into->quorum_leader && all[i].state == BROKER_UP)
-			s->preferred_id = all[i].id;
 		all[i].is_voter = id_is_among(s->voters, s->voter_count, all[i].id);
 		if (all[i].state != BROKER_SILENT)
 			continue;
@@ -464,6 +465,44 @@ static void sampler_take_brokers(struct sampler *s)
 			grow_array(s->silent, s->silent_count, &s->silent_cap, sizeof(*s->silent));
 		s->silent[s->silent_count++] = all[i].id;
 	}
+}
+
+/* `id` if that broker is up, else -1. */
+static int32_t broker_if_up(struct snapshot *snapshot, int32_t id)
+{
+	const struct top_broker *b = snapshot_broker(snapshot, id);
+
+	return b && b->state == BROKER_UP ? id : -1;
+}
+
+/* The broker that is up and has the next higher id, wrapping around; -1 if none is up. */
+static int32_t broker_next_up(const struct snapshot *snapshot, int32_t id)
+{
+	int32_t first = -1;
+
+	for (int32_t i = 0; i < snapshot->broker_count; i++) {
+		const struct top_broker *b = &snapshot->brokers[i];
+
+		if (b->state == BROKER_UP && b->id > id)
+			return b->id;
+		if (b->state == BROKER_UP && first < 0)
+			first = b->id;
+	}
+	return first;
+}
+
+/* While no broker reaches the quorum, the source stays, so that stale views do not alternate. */
+static void sampler_choose_source(struct sampler *s)
+{
+	if (s->quorum.status == FACT_UNREACHABLE) {
+		s->preferred_id = broker_if_up(s->into, s->preferred_id);
+		s->quorum_relay_id = broker_next_up(s->into, s->quorum_relay_id);
+		return;
+	}
+	s->preferred_id = broker_if_up(s->into, s->into->quorum_leader);
+	if (s->preferred_id < 0)
+		s->preferred_id = broker_if_up(s->into, s->quorum_relay_id);
+	s->quorum_relay_id = s->preferred_id;
 }
 
 static void hidden_answer(struct sampler *s, struct ask *ask)
@@ -511,6 +550,7 @@ void sampler_check_done(struct sampler *s)
 	s->into->quorum_status = s->quorum.status;
 	s->into->log_dirs_status = s->log_dirs.status;
 	s->into->is_visible_only = s->hidden_at_us || s->log_dirs.status == FACT_DENIED;
+	sampler_choose_source(s);
 	sampler_take_brokers(s);
 	sampler_take_groups(s);
 	sampler_take_ages(s);

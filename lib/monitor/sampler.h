@@ -56,9 +56,9 @@ struct sampler {
 	struct hidden_topics hidden;  /* the suspects of this sample */
 	int64_t hidden_at_us;         /* when a suspect was last confirmed; 0: none is */
 	int64_t slow_at_us;
-	/* Who is asked for metadata first: the leader of the quorum, if it is a broker. One that is
-	 * cut off from the others would tell of a cluster of the past. -1: any. */
-	int32_t preferred_id;
+	/* A broker that is cut off from the quorum serves stale metadata. DescribeQuorum goes to
+	 * each broker in turn until one relays it, which then becomes the source. -1: any. */
+	int32_t preferred_id, quorum_relay_id;
 	int32_t *silent; /* ids of the brokers that were silent the last time */
 	size_t silent_count, silent_cap;
 	const struct top_broker *fenced; /* in the snapshot's arena */

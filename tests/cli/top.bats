@@ -183,6 +183,26 @@ is_given_back()
 	is_given_back 0
 }
 
+@test "top: leaves the stale metadata of a broker that is cut off from the quorum" {
+	[ "$KAVKA_BROKER" = kavka ] || skip "a lab of kavka's brokers"
+	needs_linux "network faults"
+	lab up 3 --port 0 --no-profile --config kavka.shards=1
+	address=$(lab ps --json | jq -r 'select(.node == 1).address')
+	"$KAVKA_BIN" topics create "$T" -b "$address" --partitions 3
+	opens "'$KAVKA_BIN' top -b $address -i 0.5"
+	sees "*3/3 brokers up*"
+	# After this outage, the client routes requests for any broker to broker 1.
+	lab pause 3
+	sees "*2/3 brokers up* gone*"
+	lab resume 3
+	lab partition 1 2,3
+	is_gone()
+	{
+		screen | grep "$address .* gone"
+	}
+	wait_for 60 is_gone
+}
+
 lab()
 {
 	local command=$1
