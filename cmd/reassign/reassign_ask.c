@@ -250,16 +250,26 @@ static void dirs_index(struct reassign *r, const struct describe_log_dirs_respon
 	partition_index_sort(future);
 }
 
-int ask_dirs(struct reassign *r, struct ids brokers, struct dirs *out, struct err *err)
+int ask_dirs(struct reassign *r, const struct replica_move *replicas, size_t count,
+	     struct dirs *out, struct err *err)
 {
+	struct position *hosted = arena_array(r->arena, count + 1, sizeof(*hosted));
 	int rc;
 
 	*out = (struct dirs){0};
-	out->calls = arena_array(r->arena, (size_t)brokers.count + 1, sizeof(*out->calls));
-	for (int32_t i = 0; i < brokers.count; i++) {
-		if (!ids_have(r->live, brokers.items[i]))
+	out->calls = arena_array(r->arena, (size_t)r->live.count + 1, sizeof(*out->calls));
+	for (int32_t b = 0; b < r->live.count; b++) {
+		struct call call = admin_log_dirs_call(r->live.items[b]);
+		size_t hosted_count = 0;
+
+		for (size_t i = 0; i < count; i++)
+			if (replicas[i].broker == r->live.items[b])
+				hosted[hosted_count++] = (struct position){
+					replicas[i].topic, .partition = replicas[i].partition};
+		if (hosted_count == 0)
 			continue;
-		out->calls[out->count++] = admin_log_dirs_call(brokers.items[i]);
+		call.request = admin_log_dirs_request(r->arena, hosted, hosted_count);
+		out->calls[out->count++] = call;
 	}
 	rc = client_call_all(r->client, out->calls, out->count, err);
 	for (size_t i = 0; rc == 0 && i < out->count; i++) {
@@ -299,18 +309,23 @@ const char *dirs_find(const struct dirs *dirs, struct str topic, int32_t partiti
 
 int ask_part_dirs(struct reassign *r, struct plan *plan, struct err *err)
 {
-	struct ids brokers = {0};
+	struct replica_move *replicas;
 	struct dirs dirs;
-	size_t count = 1;
+	size_t count = 0;
 	int rc;
 
 	for (size_t i = 0; i < plan->part_count; i++)
 		count += (size_t)plan->parts[i].replicas.count;
-	brokers.items = arena_array(r->arena, count, sizeof(int32_t));
-	for (size_t i = 0; i < plan->part_count; i++)
-		for (int32_t n = 0; n < plan->parts[i].replicas.count; n++)
-			ids_add(&brokers, plan->parts[i].replicas.items[n]);
-	rc = ask_dirs(r, brokers, &dirs, err);
+	replicas = arena_array(r->arena, count + 1, sizeof(*replicas));
+	count = 0;
+	for (size_t i = 0; i < plan->part_count; i++) {
+		const struct part *p = &plan->parts[i];
+
+		for (int32_t n = 0; n < p->replicas.count; n++)
+			replicas[count++] = (struct replica_move){p->topic, p->partition,
+								  .broker = p->replicas.items[n]};
+	}
+	rc = ask_dirs(r, replicas, count, &dirs, err);
 	for (size_t i = 0; rc == 0 && i < plan->part_count; i++) {
 		struct part *p = &plan->parts[i];
 

@@ -142,7 +142,8 @@ struct dirs {
 	struct partition_index *current, *future; /* for each call: the directories' names */
 	size_t count;
 };
-MUST_USE int ask_dirs(struct reassign *r, struct ids brokers, struct dirs *out, struct err *err);
+MUST_USE int ask_dirs(struct reassign *r, const struct replica_move *replicas, size_t count,
+		      struct dirs *out, struct err *err);
 void dirs_fini(struct dirs *dirs);
 /* The directory of a replica, or of the one that takes its place (is_future); NULL: none. */
 const char *dirs_find(const struct dirs *dirs, struct str topic, int32_t partition, int32_t broker,

@@ -145,21 +145,12 @@ static int move_cmp(const void *a, const void *b)
 	return order ? order : x->broker < y->broker ? -1 : x->broker > y->broker;
 }
 
-static struct ids moves_brokers(struct reassign *r)
-{
-	struct ids brokers = {arena_array(r->arena, r->plan.move_count + 1, sizeof(int32_t)), 0};
-
-	for (size_t i = 0; i < r->plan.move_count; i++)
-		ids_add(&brokers, r->plan.moves[i].broker);
-	return brokers;
-}
-
 /* *is_active: something still moves, or cannot be seen. */
 static int verify_dirs(struct reassign *r, bool *is_active, struct err *err)
 {
 	struct plan *plan = &r->plan;
 	struct dirs dirs;
-	int rc = ask_dirs(r, moves_brokers(r), &dirs, err);
+	int rc = ask_dirs(r, r->plan.moves, r->plan.move_count, &dirs, err);
 
 	if (rc < 0)
 		return rc;
@@ -307,7 +298,7 @@ static int cancel_dirs(struct reassign *r, struct err *err)
 	struct replica_move *back = arena_array(r->arena, r->plan.move_count + 1, sizeof(*back));
 	struct dirs dirs;
 	size_t count = 0;
-	int rc = ask_dirs(r, moves_brokers(r), &dirs, err);
+	int rc = ask_dirs(r, r->plan.moves, r->plan.move_count, &dirs, err);
 
 	if (rc < 0)
 		return rc;

@@ -1,5 +1,6 @@
 """Commands about named topics and groups download as much from a cluster ten times as large."""
 
+import json
 import os
 import sys
 import tempfile
@@ -45,6 +46,7 @@ COMMANDS = {
     "consumer t --group g --exit": None,
     "wait --topic t": None,
     "reassign --topic t --replication-factor 2 --dry-run": "balances the load of all topics",
+    "reassign --verify --reassignment-json-file plan --preserve-throttles": None,
     "elect --election-type preferred --topic t --partition 0": None,
     "groups describe g": None,
     "groups peek g": None,
@@ -64,6 +66,9 @@ class DownloadSize(unittest.TestCase):
             DistantCluster(os.environ["KAVKA_BIN"], self.link, directory, CONFIGS))
         self.cluster.near("acls add --topic secret --deny-principal User:ANONYMOUS")
         self.cluster.near("topics create t t.1 --replica-assignment 1 --wait")
+        log_dir = json.loads(self.cluster.near("log-dirs --broker-list 1 --json").stdout)["logDir"]
+        Path(directory, "plan").write_text(json.dumps({"version": 1, "partitions": [
+            {"topic": "t", "partition": 0, "replicas": [1], "log_dirs": [log_dir]}]}))
 
     def add_unrelated(self, numbers):
         topics = " ".join(f"--topic {UNRELATED}{i}" for i in numbers)
