@@ -6,8 +6,12 @@ are denied. The rules:
     sufficient  with those rights, the command does its job and reports no denial
     necessary   without any one of them, or without all, it exits with 4 and says that it was denied
     exact       it then names a missing right or its resource, and no right beyond the row
+
+`top` and `doctor` have no row: they need no right, and report what they may not see as unknown,
+which tests/sweep checks.
 """
 
+import json
 import os
 import re
 import shlex
@@ -72,6 +76,8 @@ ROWS = [
     Row("topics analyze t@", "Read:t@"),
     Row("topics count t@", "Read:t@"),
     Row("delete-records -t t@ --before 1", "Delete:t@"),
+    # Without Describe, an existing topic looks like this one, and the denial names Create too.
+    Row("apply spec@.json --yes", "Describe:n@ Create:n@"),
     Row("offsets t@", "Describe:t@"),
     Row("producer t@", "Write:t@", IDEMPOTENT),
     Row("producer t@ --timestamp 2020-01-01T00:00:00Z", "Write:t@", IDEMPOTENT),
@@ -165,6 +171,8 @@ def perform(cluster, suffix, row, rights):
                  "topics create last@ -p 1 --wait"):
         if line:
             cluster.kavka(line, suffix)
+    (cluster.directory / f"spec{suffix}.json").write_text(json.dumps({"version": 1, "topics": [
+        {"name": f"n{suffix}", "partitions": 1, "config": {"retention.ms": "9999999999"}}]}))
     write_properties(cluster.directory / f"client{suffix}", {
         "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
         "sasl.jaas.config": f'{PLAIN} username="u{suffix}" password="secret";'})
