@@ -2,6 +2,7 @@
  * loggers, and whether it is the broker that was meant), applies changes of loggers, and sends the
  * rest to the controller, whose answers are put at their places among its own.
  * Source: core/src/main/scala/kafka/server/ConfigAdminManager.scala */
+#include "api/audit.h"
 #include "api/describe.h"
 #include "api/handlers.h"
 #include "base/providers.h"
@@ -231,6 +232,7 @@ static void alter_finish(struct controller_request *c)
 	struct alteration *a = c->state;
 
 	take_results(a, c->op.response);
+	audit_configs(c->request, a);
 	alteration_answer(a, c->request->response);
 	alteration_fini(a);
 }
@@ -253,6 +255,7 @@ void handle_alter_configs(struct request *r)
 		c->state = a;
 		controller_request_send(c);
 	} else {
+		audit_configs(r, a);
 		alteration_answer(a, r->response);
 		alteration_fini(a);
 	}

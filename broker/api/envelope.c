@@ -4,6 +4,7 @@
  * An answer that says NOT_CONTROLLER anywhere is not given: the sender is told so instead, and asks
  * whoever is the controller now.
  * Source: server/.../EnvelopeUtils.java, network/Request.java */
+#include "api/audit.h"
 #include "api/handlers.h"
 #include "base/limits.h"
 #include "base/say.h"
@@ -58,6 +59,7 @@ static void letter_finished(struct request *inner)
 	struct letter *l = CONTAINER_OF(inner, struct letter, inner);
 	struct envelope_response *response = l->outer->response;
 
+	audit_request(inner);
 	if (inner->no_response || inner->close_after)
 		response->error_code = KERR_UNKNOWN_SERVER_ERROR;
 	else if (is_no_controller(inner))

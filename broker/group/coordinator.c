@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "config/config.h"
+#include "group/trigger.h"
 #include "metadata/image.h"
 
 #define SAY_PLACE "broker/group"
@@ -47,7 +48,7 @@ static void group_partition_loaded(struct coordinator_partition *p)
 		if (g->roster)
 			roster_resume(g);
 		if (g->member_count > gp->gc->settings.group_size_max)
-			group_rebalance_if_settled(g);
+			group_rebalance_if_settled(g, "the group exceeds group.max.size");
 	}
 }
 

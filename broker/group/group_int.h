@@ -191,6 +191,7 @@ struct group {
 	struct roster *roster;		/* NULL: it is of the classic protocol */
 	bool is_recorded;		/* its GroupMetadata record is in the log */
 	bool new_member_added;
+	bool has_trigger; /* of the rebalance that is about to start: trigger.h */
 	int64_t initial_delay_ms, initial_left_ms;	/* of the first rebalance */
 	struct timer join_timer, sync_timer;
 	struct coordinator_wait assignment_wait; /* until the leader's assignment is committed */
@@ -253,7 +254,8 @@ int32_t group_rebalance_timeout_of(const struct join_call *j);
 /* Adds a new member with its JoinGroup parked, and moves on. */
 void group_admit_member(struct group *g, struct group_member *m, struct join_call *j);
 void group_rebalance(struct group *g);			/* the group is not rebalancing yet */
-void group_rebalance_if_settled(struct group *g);	/* ... or it is: nothing */
+/* Does nothing if it is rebalancing. `reason` is the trigger's detail. */
+void group_rebalance_if_settled(struct group *g, const char *reason);
 void group_complete_join_if_ready(struct group *g);
 /* After a join: starts a rebalance, or ends the join phase if all are there. */
 void group_rebalance_or_complete(struct group *g);

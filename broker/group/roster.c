@@ -3,7 +3,8 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/say.h"
+#include "base/say_event.h"
+#include "group/trigger.h"
 #include "metadata/group_config.h"
 
 #define SAY_PLACE "broker/group"
@@ -161,7 +162,7 @@ void roster_member_free(struct roster_member *m)
 	g->roster->ops->member_free(m);
 }
 
-enum kafka_error roster_remove(struct roster_member *m)
+static enum kafka_error write_removal(struct roster_member *m)
 {
 	struct group *g = m->group;
 	const struct roster_ops *ops = g->roster->ops;
@@ -178,16 +179,33 @@ enum kafka_error roster_remove(struct roster_member *m)
 	return coordinator_write_end(&w);
 }
 
+enum kafka_error roster_remove(struct roster_member *m, const char *trigger, struct str detail)
+{
+	struct shard *shard = m->group->gp->gc->base.shard;
+	struct history_event event;
+	enum kafka_error error;
+	struct arena arena;
+
+	arena_init(&arena);
+	event = trigger_removal(m, trigger, detail, &arena);
+	error = write_removal(m);
+	if (error == KERR_NONE)
+		history_record_rebalance(shard, &event, STR_NULL);
+	arena_fini(&arena);
+	return error;
+}
+
 /* ---- Timeouts -------------------------------------------------------------------------------- */
 
 /* False: the removal cannot be written now, and the member stays. */
-static bool expel(struct roster_member *m, const char *why)
+static bool expel(struct roster_member *m, const char *trigger, const char *why)
 {
 	struct group *g = m->group;
 	enum kafka_error error;
 
-	say_info("group %.*s: member %.*s %s", STR(g->id), STR(m->id), why);
-	error = roster_remove(m);
+	say_event("group member removal", "group %.*s: member %.*s %s", STR(g->id), STR(m->id),
+		  why);
+	error = roster_remove(m, trigger, STR_NULL);
 	if (error != KERR_NONE)
 		say_warn("group %.*s: cannot persist a member's removal: %s", STR(g->id),
 			 kafka_error_name(error));
@@ -198,7 +216,8 @@ static void session_expired(struct timer *timer)
 {
 	struct roster_member *m = CONTAINER_OF(timer, struct roster_member, session_timer);
 
-	if (!FAULT(silent_member_stays) && !expel(m, "removed: its session expired"))
+	if (!FAULT(silent_member_stays) &&
+	    !expel(m, TRIGGER_SESSION_TIMEOUT, "removed: its session expired"))
 		roster_session_restart(m);
 }
 
@@ -206,7 +225,8 @@ static void step_expired(struct timer *timer)
 {
 	struct roster_member *m = CONTAINER_OF(timer, struct roster_member, step_timer);
 
-	if (!expel(m, "removed: it did not revoke its assignment or rejoin in time"))
+	if (!expel(m, TRIGGER_REBALANCE_TIMEOUT,
+		   "removed: it did not revoke its assignment or rejoin in time"))
 		roster_step_await(m);
 }
 

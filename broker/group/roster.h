@@ -35,6 +35,7 @@ struct roster_member {
 	/* from its metadata record */
 	struct arena metadata_arena;
 	struct str instance_id; /* null: a dynamic member */
+	struct str client_id, client_host;
 	int32_t rebalance_timeout_ms;
 	bool is_classic; /* uses the classic protocol in a consumer group */
 	int32_t classic_session_timeout_ms;
@@ -162,8 +163,8 @@ void roster_step_done(struct roster_member *m);
 void roster_await_revocation(struct roster_member *m);
 /* Starts the timers of all members, after a load or an upgrade. */
 void roster_resume(struct group *g);
-/* Writes the removal, which frees the member. */
-enum kafka_error roster_remove(struct roster_member *m);
+/* Writes the removal, which frees the member, and records the rebalance (trigger.h). */
+enum kafka_error roster_remove(struct roster_member *m, const char *trigger, struct str detail);
 
 /* ---- Records: roster_records.c ---- */
 

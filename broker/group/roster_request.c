@@ -2,7 +2,8 @@
 #include "group/roster.h"
 
 #include "base/fault.h"
-#include "base/say.h"
+#include "base/say_event.h"
+#include "group/trigger.h"
 
 #define SAY_PLACE "broker/group"
 
@@ -145,8 +146,9 @@ enum kafka_error roster_leave(struct roster_member *m, int32_t member_epoch)
 	enum kafka_error error;
 
 	if (member_epoch != EPOCH_AWAY) {
-		say_info("group %.*s: member %.*s left", STR(g->id), STR(m->id));
-		return roster_remove(m);
+		say_event("group member removal", "group %.*s: member %.*s left", STR(g->id),
+			  STR(m->id));
+		return roster_remove(m, TRIGGER_LEFT, STR_NULL);
 	}
 	coordinator_write_begin(&w, &g->gp->base);
 	g->roster->ops->write_away(&w, m);

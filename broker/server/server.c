@@ -19,6 +19,7 @@
 #include "server/memory_limit.h"
 #include "server/notify.h"
 #include "server/remote_store.h"
+#include "shard/history.h"
 #include "share/coordinator.h"
 #include "txn/txn.h"
 
@@ -309,6 +310,7 @@ static void shard_open(struct server_shard *s, struct server *server)
 	s->shard.config = config_ref(server->config);
 	s->shard.metrics = metrics_new();
 	s->shard.image = image_empty();
+	s->shard.history = history_new();
 	s->shard.replicas = replica_set_new(&options);
 	s->shard.groups = group_coordinator_new(&s->shard);
 	s->shard.txns = txn_coordinator_new(&s->shard);
@@ -538,6 +540,7 @@ static void server_fini(struct server *server)
 {
 	remote_store_close(server->remote_store);
 	for (unsigned i = 0; i < server->broker.shard_count; i++) {
+		history_free(server->shards[i].shard.history);
 		config_unref(server->shards[i].shard.config);
 		metrics_free(server->shards[i].shard.metrics);
 		shard_fini(&server->shards[i]);

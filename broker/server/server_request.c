@@ -1,6 +1,7 @@
 /* A request from its frame to its handler, and from there to its response. */
 #include "server/server_request.h"
 
+#include "api/audit.h"
 #include "api/handlers.h"
 #include "base/clock.h"
 #include "base/limits.h"
@@ -69,6 +70,7 @@ static void request_finished(struct request *r)
 {
 	struct server_request *sr = request_impl(r);
 
+	audit_request(r);
 	sr->is_finished = true;
 	sr->ready_us = clock_mono_us();
 	request_count(r, sr->ready_us);

@@ -95,6 +95,7 @@ struct shard {
 	struct client_table *clients;      /* clients/client_table.h; NULL without listeners */
 	struct login_table *failed_logins; /* clients/login_table.h; likewise */
 	struct replica_set *replicas;
+	struct history *history; /* shard/history.h; may be NULL in tests */
 	struct group_coordinator *groups;
 	struct txn_coordinator *txns;
 	struct share_coordinator *share_states;

@@ -3,6 +3,7 @@
 #include "clock.h"
 #include "map.h"
 #include "say_copy.h"
+#include "say_event.h"
 #include "say_hidden.h"
 #include "say_hook.h"
 #include "utf8.h"
@@ -37,7 +38,7 @@ struct say_counter {
 static pthread_mutex_t say_mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct {
 	int64_t end_ms; /* 0: none is open */
-	struct say_counter texts[SAY_COUNTERS], formats[SAY_COUNTERS];
+	struct say_counter texts[SAY_COUNTERS], formats[SAY_COUNTERS], events[SAY_COUNTERS];
 } say_window;
 
 static struct say_options say_now = {.level = SAY_INFO};
@@ -225,6 +226,7 @@ static void say_end_window(int64_t now_ms)
 		return;
 	say_report(say_window.texts, SAY_REPEATS_MAX);
 	say_report(say_window.formats, SAY_SIMILAR_MAX);
+	say_report(say_window.events, SAY_EVENTS_MAX);
 	say_window.end_ms = 0;
 }
 
@@ -235,16 +237,20 @@ void say_tick(int64_t now_ms)
 	pthread_mutex_unlock(&say_mutex);
 }
 
-static bool say_admits(enum say_level level, const char *place, const char *fmt, const char *text)
+static void say_open_window(void)
 {
-	int64_t now_ms;
+	int64_t now_ms = clock_mono_ms();
 
-	if (level == SAY_DEBUG || say_now.plain)
-		return true;
-	now_ms = clock_mono_ms();
 	say_end_window(now_ms);
 	if (say_window.end_ms == 0)
 		say_window.end_ms = now_ms + SAY_WINDOW_MS;
+}
+
+static bool say_admits(enum say_level level, const char *place, const char *fmt, const char *text)
+{
+	if (level == SAY_DEBUG || say_now.plain)
+		return true;
+	say_open_window();
 	if (!say_count(say_window.texts, SAY_REPEATS_MAX, hash_bytes(text, strlen(text)), level,
 		       place, text))
 		return false;
@@ -266,5 +272,29 @@ void say_line(enum say_level level, const char *place, const char *fmt, ...)
 	pthread_mutex_lock(&say_mutex);
 	if (say_admits(level, place, fmt, text))
 		say_write(level, place, text);
+	pthread_mutex_unlock(&say_mutex);
+}
+
+void say_event_line(const char *kind, const char *place, const char *fmt, ...)
+{
+	char text[SAY_LINE_MAX / 2];
+	bool is_admitted;
+	va_list args;
+
+	if (!say_enabled(SAY_INFO))
+		return;
+	pthread_mutex_lock(&say_mutex);
+	say_open_window();
+	is_admitted = say_count(say_window.events, SAY_EVENTS_MAX, hash_bytes(kind, strlen(kind)),
+				SAY_INFO, place, kind);
+	pthread_mutex_unlock(&say_mutex);
+	if (!is_admitted)
+		return;
+	va_start(args, fmt);
+	vsnprintf(text, sizeof(text), fmt, args);
+	va_end(args);
+	say_redact(text, sizeof(text), fmt);
+	pthread_mutex_lock(&say_mutex);
+	say_write(SAY_INFO, place, text);
 	pthread_mutex_unlock(&say_mutex);
 }

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/say.h"
+#include "group/trigger.h"
 
 #include <stdio.h>
 
@@ -158,6 +159,7 @@ static void group_replace_static(struct group *g, struct group_member *old, stru
 		return;
 	}
 	group_park_join(m, j);
+	trigger_by_member(m, TRIGGER_JOINED, STR_NULL, j->request->reason);
 	group_rebalance_or_complete(g);
 }
 
@@ -212,6 +214,8 @@ static void group_join_known(struct group *g, struct group_member *m, struct joi
 		group_answer_join(j, KERR_UNKNOWN_MEMBER_ID, j->request->member_id);
 		return;
 	}
+	trigger_by_member(m, unchanged ? TRIGGER_REJOINED : TRIGGER_MEMBER_CHANGED, STR_NULL,
+			  j->request->reason);
 	group_update_and_rebalance(m, j);
 }
 

@@ -3,7 +3,8 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/say.h"
+#include "base/say_event.h"
+#include "group/trigger.h"
 
 #define SAY_PLACE "broker/group"
 
@@ -70,8 +71,9 @@ static void group_session_expire(struct timer *timer)
 	/* Who waits for us cannot be blamed for silence; a new member may have gone meanwhile. */
 	if (!m->is_new && (m->join || m->sync))
 		return;
-	say_info("group %.*s: member %.*s removed: no heartbeat for %d ms", STR(m->group->id),
-		 STR(m->id), m->session_timeout_ms);
+	say_event("group member removal", "group %.*s: member %.*s removed: no heartbeat for %d ms",
+		  STR(m->group->id), STR(m->id), m->session_timeout_ms);
+	trigger_by_member(m, TRIGGER_SESSION_TIMEOUT, STR_NULL, STR_NULL);
 	group_expel_member(m);
 }
 
@@ -103,6 +105,7 @@ void group_admit_member(struct group *g, struct group_member *m, struct join_cal
 	group_add_member(g, m, r->protocol_type);
 	group_park_join(m, j);
 	group_session_await_join(m);
+	trigger_by_member(m, TRIGGER_JOINED, STR_NULL, r->reason);
 	group_rebalance_or_complete(g);
 }
 
@@ -179,6 +182,7 @@ void group_rebalance(struct group *g)
 	coordinator_wait_cancel(&g->assignment_wait);
 	shard_timer_stop(gc->base.shard, &g->sync_timer);
 	group_move(g, GROUP_PREPARING_REBALANCE);
+	g->has_trigger = false;
 	if (is_initial) {
 		g->new_member_added = false;
 		g->initial_delay_ms = gc->settings.initial_rebalance_delay_ms;
@@ -192,11 +196,13 @@ void group_rebalance(struct group *g)
 	group_complete_join_if_ready(g);
 }
 
-void group_rebalance_if_settled(struct group *g)
+void group_rebalance_if_settled(struct group *g, const char *reason)
 {
 	if (g->state == GROUP_STABLE || g->state == GROUP_COMPLETING_REBALANCE ||
-	    g->state == GROUP_EMPTY)
+	    g->state == GROUP_EMPTY) {
+		trigger_by_coordinator(g, reason);
 		group_rebalance(g);
+	}
 }
 
 void group_complete_join_if_ready(struct group *g)
@@ -221,9 +227,10 @@ static void group_drop_absent(struct group *g)
 
 	LIST_FOREACH (&g->members, m, struct group_member, link)
 		if (!m->join && !group_is_static(m)) {
-			say_info("group %.*s: member %.*s removed: it did not rejoin within the "
-				 "rebalance timeout",
-				 STR(g->id), STR(m->id));
+			say_event("group member removal",
+				  "group %.*s: member %.*s removed: it did not rejoin within the "
+				  "rebalance timeout",
+				  STR(g->id), STR(m->id));
 			group_drop_member(m);
 		}
 }
@@ -254,9 +261,11 @@ static void group_sync_expire(struct timer *timer)
 		return;
 	LIST_FOREACH (&g->members, m, struct group_member, link)
 		if (m->owes_sync) {
-			say_info("group %.*s: member %.*s removed: no SyncGroup within the "
-				 "rebalance timeout",
-				 STR(g->id), STR(m->id));
+			say_event("group member removal",
+				  "group %.*s: member %.*s removed: no SyncGroup within the "
+				  "rebalance timeout",
+				  STR(g->id), STR(m->id));
+			trigger_by_member(m, TRIGGER_REBALANCE_TIMEOUT, STR_NULL, STR_NULL);
 			group_drop_member(m);
 			dropped = true;
 		}
@@ -282,7 +291,7 @@ static void group_becomes_empty(struct group *g)
 
 	group_set_text(&g->protocol_name, STR_NULL);
 	group_move(g, GROUP_EMPTY);
-	say_info("group %.*s: empty, generation %d", STR(g->id), g->generation);
+	say_event("group state", "group %.*s: empty, generation %d", STR(g->id), g->generation);
 	coordinator_write_begin(&w, &g->gp->base);
 	group_write_group(&w, g->id, g);
 	error = coordinator_write_end(&w);
@@ -316,8 +325,8 @@ static void group_complete_join(struct group *g)
 	}
 	group_set_text(&g->protocol_name, group_select_protocol(g));
 	group_move(g, GROUP_COMPLETING_REBALANCE);
-	say_info("group %.*s: generation %d with %d members", STR(g->id), g->generation,
-		 g->member_count);
+	say_event("group state", "group %.*s: generation %d with %d members", STR(g->id),
+		  g->generation, g->member_count);
 	LIST_FOREACH (&g->members, m, struct group_member, link) {
 		struct join_call *j = m->join;
 

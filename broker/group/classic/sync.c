@@ -3,7 +3,8 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/say.h"
+#include "base/say_event.h"
+#include "group/trigger.h"
 
 #define SAY_PLACE "broker/group"
 
@@ -58,11 +59,12 @@ static void sync_written(struct coordinator_wait *wait, enum kafka_error error)
 	assert(g->state == GROUP_COMPLETING_REBALANCE);
 	group_answer_all_syncs(g, error);
 	if (error != KERR_NONE) {
+		trigger_by_coordinator(g, "the assignment could not be written");
 		group_rebalance(g);
 		return;
 	}
 	group_move(g, GROUP_STABLE);
-	say_info("group %.*s: stable, generation %d", STR(g->id), g->generation);
+	say_event("group state", "group %.*s: stable, generation %d", STR(g->id), g->generation);
 }
 
 /* Every member gets what the leader gave it; nothing if it was forgotten. */
@@ -233,6 +235,8 @@ static enum kafka_error group_leave_one(struct group *g,
 	struct group_member *m;
 
 	if (p && who->member_id.len) {
+		if (g->state != GROUP_EMPTY)
+			trigger_by_coordinator(g, "a pending member left");
 		group_pending_free(p);
 		return KERR_NONE;
 	}
@@ -247,8 +251,9 @@ static enum kafka_error group_leave_one(struct group *g,
 			return error;
 		m = group_member(g, who->member_id);
 	}
-	say_info("group %.*s: member %.*s left%s%.*s", STR(g->id), STR(m->id),
-		 who->reason.len ? ": " : "", STR(who->reason));
+	say_event("group member removal", "group %.*s: member %.*s left%s%.*s", STR(g->id),
+		  STR(m->id), who->reason.len ? ": " : "", STR(who->reason));
+	trigger_by_member(m, TRIGGER_LEFT, who->reason, STR_NULL);
 	group_drop_member(m);
 	return KERR_NONE;
 }
@@ -286,7 +291,7 @@ void group_leave(struct coordinator *base, struct coordinator_call *call)
 
 		/* The removal of one member may downgrade the group for the next. */
 		if (g && group_has_consumers(g)) {
-			error = consumer_leave(g, who->member_id, who->group_instance_id);
+			error = consumer_leave(g, who);
 		} else {
 			error = g ? group_leave_one(g, who) : KERR_UNKNOWN_MEMBER_ID;
 			classic_left = classic_left || error == KERR_NONE;

@@ -7,6 +7,7 @@
 #include "group/consumer/group.h"
 
 #include "base/say.h"
+#include "group/trigger.h"
 #include "metadata/image.h"
 #include "wire/codec.h"
 
@@ -280,7 +281,7 @@ enum kafka_error consumer_take_over(struct group *g, struct consumer_heartbeat_c
 	if (error == KERR_NONE)
 		roster_resume(g);
 	else if (g) /* its members must rejoin, and their assignments were dropped */
-		group_rebalance_if_settled(g);
+		group_rebalance_if_settled(g, "the conversion to the consumer protocol failed");
 	return error;
 }
 
@@ -369,8 +370,10 @@ bool consumer_give_back(struct group *g, const struct roster_member *leaving,
 	}
 	LIST_FOREACH (&g->members, m, struct group_member, link)
 		group_session_restart(m);
-	if (!is_stable)
+	if (leaving) /* roster_remove() records the trigger */
 		group_rebalance(g);
+	else if (!is_stable)
+		group_rebalance_if_settled(g, "conversion to the classic protocol");
 	return true;
 }
 
@@ -619,11 +622,13 @@ void consumer_classic_sync(const struct group *g, struct sync_call *s)
 	s->call.done(&s->call);
 }
 
-enum kafka_error consumer_leave(const struct group *g, struct str member_id, struct str instance_id)
+enum kafka_error consumer_leave(const struct group *g,
+				const struct leave_group_request_member_identity *who)
 {
 	struct consumer_member *m;
-	enum kafka_error error = group_is_share(g) ? KERR_UNKNOWN_MEMBER_ID
-						   : find_member(g, member_id, instance_id, &m);
+	enum kafka_error error =
+		group_is_share(g) ? KERR_UNKNOWN_MEMBER_ID
+				  : find_member(g, who->member_id, who->group_instance_id, &m);
 
-	return error == KERR_NONE ? roster_remove(&m->base) : error;
+	return error == KERR_NONE ? roster_remove(&m->base, TRIGGER_LEFT, who->reason) : error;
 }

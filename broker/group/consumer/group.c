@@ -126,6 +126,8 @@ void consumer_member_set(struct consumer_member *m,
 	roster_member_reset(&m->base, metadata->instance_id, metadata->rebalance_timeout_ms);
 	wire_copy(&consumer_group_member_metadata_value_struct, &m->base.metadata_arena,
 		  &m->metadata, metadata);
+	m->base.client_id = m->metadata.client_id;
+	m->base.client_host = m->metadata.client_host;
 	m->base.is_classic = metadata->classic_member_metadata != NULL;
 	if (m->base.is_classic)
 		m->base.classic_session_timeout_ms =

@@ -204,8 +204,8 @@ void consumer_classic_join(struct group *g, struct join_call *j);
 void consumer_classic_sync(const struct group *g, struct sync_call *s);
 enum kafka_error consumer_classic_heartbeat(struct group *g, const struct heartbeat_request *r);
 /* LeaveGroup, which removes members of either protocol. */
-enum kafka_error consumer_leave(const struct group *g, struct str member_id,
-				struct str instance_id);
+enum kafka_error consumer_leave(const struct group *g,
+				const struct leave_group_request_member_identity *who);
 
 /* ---- For the tables of operations; see struct roster_ops ---- */
 

@@ -2,6 +2,7 @@
 #include "group/share/group.h"
 
 #include "base/say.h"
+#include "group/trigger.h"
 #include "wire/codec.h"
 
 #define SAY_PLACE "broker/group"
@@ -210,6 +211,10 @@ enum kafka_error consumer_update(struct group *g, struct member_report *r,
 	bool has_new_subscription = r->old ? !consumer_same_topics(r->metadata, &r->old->metadata)
 					   : r->metadata->subscribed_topic_names_count > 0 ||
 						     r->metadata->subscribed_topic_regex.len > 0;
+	bool is_new = !r->old;
+	bool has_changed = is_new || has_new_subscription ||
+			   !str_eq(r->old->metadata.server_assignor, r->metadata->server_assignor);
+	int32_t group_epoch = g->roster->epoch;
 	struct member_progress next;
 	struct consumer_member *m;
 	struct coordinator_write w;
@@ -222,6 +227,10 @@ enum kafka_error consumer_update(struct group *g, struct member_report *r,
 	/* It is a member now, and must expire even if the next write is refused. */
 	m = *member = consumer_member(g, r->member_id);
 	roster_session_restart(&m->base);
+	if (g->roster->epoch != group_epoch && has_changed)
+		trigger_epoch(g, is_new ? TRIGGER_JOINED : TRIGGER_MEMBER_CHANGED, &m->base);
+	else if (g->roster->epoch != group_epoch)
+		trigger_epoch(g, TRIGGER_TOPICS_CHANGED, NULL);
 	if (group_is_share(g))
 		error = share_find_new_partitions(g);
 	if (error == KERR_NONE)

@@ -19,6 +19,8 @@ void streams_member_set(struct streams_member *m,
 	roster_member_reset(&m->base, metadata->instance_id, metadata->rebalance_timeout_ms);
 	wire_copy(&streams_group_member_metadata_value_struct, &m->base.metadata_arena,
 		  &m->metadata, metadata);
+	m->base.client_id = m->metadata.client_id;
+	m->base.client_host = m->metadata.client_host;
 }
 
 static int member_order(const void *a, const void *b)

@@ -2,6 +2,7 @@
 #include "group/streams/group.h"
 
 #include "base/mem.h"
+#include "group/trigger.h"
 #include "metadata/group_config.h"
 #include "wire/codec.h"
 
@@ -429,7 +430,10 @@ static enum kafka_error write_member(struct group *g, struct streams_heartbeat_c
 	bool is_changed = !old || !wire_equal(&streams_group_member_metadata_value_struct, -1,
 					      metadata, &old->metadata);
 	struct streams_group_metadata_value next = s->record;
+	bool is_by_member = !old || (is_changed && concerns_others(&old->metadata, metadata));
+	const char *trigger = NULL;
 	struct coordinator_write w;
+	enum kafka_error error;
 
 	next.metadata_hash = topics_hash(g);
 	next.validated_topology_epoch = plan->status == STREAMS_READY ? s->topology->epoch : -1;
@@ -445,12 +449,20 @@ static enum kafka_error write_member(struct group *g, struct streams_heartbeat_c
 		streams_write_target(&w, g->id, id, &old->target);
 		streams_write_progress(&w, g->id, id, &start);
 	}
-	if (!old || (is_changed && concerns_others(&old->metadata, metadata)) ||
-	    !wire_equal(&streams_group_metadata_value_struct, -1, &next, &s->record)) {
+	if (is_by_member)
+		trigger = old ? TRIGGER_MEMBER_CHANGED : TRIGGER_JOINED;
+	else if (next.metadata_hash != s->record.metadata_hash)
+		trigger = TRIGGER_TOPICS_CHANGED;
+	else if (!wire_equal(&streams_group_metadata_value_struct, -1, &next, &s->record))
+		trigger = TRIGGER_CONFIG_CHANGED;
+	if (trigger) {
 		next.epoch++;
 		roster_write(&w, &streams_ops, ROSTER_GROUP, g->id, STR_NULL, &next);
 	}
-	return coordinator_write_end(&w);
+	error = coordinator_write_end(&w);
+	if (error == KERR_NONE && trigger)
+		trigger_epoch(g, trigger, is_by_member ? roster_member(g, id) : NULL);
+	return error;
 }
 
 /* ---- The response ---------------------------------------------------------------------------- */

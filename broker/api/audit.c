@@ -1,0 +1,453 @@
+#include "api/audit.h"
+
+#include "controller/alter_configs.h"
+#include "request/controller_request.h"
+#include "shard/history.h"
+#include "wire/codec.h"
+#include "wire/election.h"
+#include "wire/history.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+/* A name or detail that is being built. */
+struct text {
+	char data[HISTORY_TEXT_BYTES_MAX + 1];
+	size_t len;
+};
+
+/* Appends an item to a comma-separated list. What does not fit becomes an ellipsis. */
+static PRINTF_LIKE(2, 3) void text_add(struct text *text, const char *format, ...)
+{
+	static const char ellipsis[] = "...";
+	va_list args;
+
+	if (text->len > 0)
+		text->len += (size_t)snprintf(text->data + text->len,
+					      sizeof(text->data) - text->len, ", ");
+	if (text->len < sizeof(text->data)) {
+		va_start(args, format);
+		text->len += (size_t)vsnprintf(text->data + text->len,
+					       sizeof(text->data) - text->len, format, args);
+		va_end(args);
+	}
+	if (text->len >= sizeof(text->data)) {
+		memcpy(text->data + sizeof(text->data) - sizeof(ellipsis), ellipsis,
+		       sizeof(ellipsis));
+		text->len = sizeof(text->data) - 1;
+	}
+}
+
+static void audit(struct request *r, const char *action, enum acl_resource type, struct str name,
+		  const char *detail)
+{
+	const struct history_event change = {
+		.action = action,
+		.resource_type = type,
+		.name = name,
+		.detail = str_of(detail),
+		.principal = str_of(r->principal),
+		.host = str_of(r->client_host),
+		.client_id = r->client_id,
+	};
+
+	if (request_is_forwarded(r))
+		history_log_change(&change);
+	else
+		history_record_change(r->shard, &change);
+}
+
+/* ---- Topics and groups ----------------------------------------------------------------------- */
+
+/* The elements of an array field. */
+struct results {
+	const struct wire_field *field;
+	const void *parent;
+	int32_t count;
+};
+
+static struct results results_of(const struct wire_struct *type, const void *parent,
+				 const char *name)
+{
+	const struct wire_field *field = wire_field_named(type, name);
+
+	return (struct results){field, parent, wire_count(field, parent)};
+}
+
+static const void *result_field(struct results list, int32_t index, const char *name)
+{
+	return wire_named(list.field->child, wire_list_at(list.field, list.parent, index), name);
+}
+
+static bool result_is_ok(struct results list, int32_t index)
+{
+	return *(const int16_t *)result_field(list, index, "ErrorCode") == KERR_NONE;
+}
+
+/* For a response with one result for each resource. The last arguments name schema fields. */
+static void audit_each(struct request *r, const char *action, enum acl_resource type,
+		       const char *list_field, const char *name_field)
+{
+	struct results list = results_of(r->api->response->body, r->response, list_field);
+
+	for (int32_t i = 0; i < list.count; i++)
+		if (result_is_ok(list, i))
+			audit(r, action, type,
+			      *(const struct str *)result_field(list, i, name_field), "");
+}
+
+/* For a response with one result for each partition: a change for each topic. */
+static void audit_partitions(struct request *r, const char *action, const char *list_field,
+			     const char *name_field)
+{
+	struct results topics = results_of(r->api->response->body, r->response, list_field);
+
+	for (int32_t i = 0; i < topics.count; i++) {
+		struct results partitions =
+			results_of(topics.field->child, wire_list_at(topics.field, r->response, i),
+				   "Partitions");
+		struct text detail = {0};
+
+		for (int32_t j = 0; j < partitions.count; j++) {
+			const int32_t *index = result_field(partitions, j, "PartitionIndex");
+			const int64_t *start_offset = result_field(partitions, j, "LowWatermark");
+
+			if (!result_is_ok(partitions, j))
+				continue;
+			if (start_offset)
+				text_add(&detail, "partition %d before offset %" PRId64, *index,
+					 *start_offset);
+			else
+				text_add(&detail, "partition %d", *index);
+		}
+		if (detail.len > 0)
+			audit(r, action, ACL_TOPIC,
+			      *(const struct str *)result_field(topics, i, name_field),
+			      detail.data);
+	}
+}
+
+static void audit_create_topics(struct request *r)
+{
+	audit_each(r, ACTION_CREATE_TOPIC, ACL_TOPIC, "Topics", "Name");
+}
+
+static void audit_delete_topics(struct request *r)
+{
+	audit_each(r, ACTION_DELETE_TOPIC, ACL_TOPIC, "Responses", "Name");
+}
+
+static void audit_create_partitions(struct request *r)
+{
+	audit_each(r, ACTION_CREATE_PARTITIONS, ACL_TOPIC, "Results", "Name");
+}
+
+static void audit_delete_records(struct request *r)
+{
+	audit_partitions(r, ACTION_DELETE_RECORDS, "Topics", "Name");
+}
+
+static void audit_reassignments(struct request *r)
+{
+	audit_partitions(r, ACTION_REASSIGN_PARTITIONS, "Responses", "Name");
+}
+
+static void audit_log_dirs(struct request *r)
+{
+	const struct alter_replica_log_dirs_request *request = r->body;
+	const struct alter_replica_log_dirs_response *response = r->response;
+
+	audit_partitions(r, ACTION_ALTER_LOG_DIRS, "Results", "TopicName");
+	for (int32_t i = 0; i < response->skip_error_codes_count; i++) {
+		const struct alter_replica_log_dirs_request_skipped_range *range =
+			&request->skipped_ranges[i];
+		const struct image_topic *topic =
+			image_topic_by_id(r->shard->image, range->topic_id);
+		struct text detail = {0};
+
+		if (response->skip_error_codes[i] != KERR_NONE || !topic)
+			continue;
+		text_add(&detail, "partition %d from offset %" PRId64, range->partition_index,
+			 range->offset);
+		audit(r, ACTION_SKIP_DAMAGE, ACL_TOPIC, topic->name, detail.data);
+	}
+}
+
+static void audit_elections(struct request *r)
+{
+	const struct elect_leaders_request *request = r->body;
+	const struct elect_leaders_response *response = r->response;
+
+	if (request->election_type & ELECTION_DRY_RUN)
+		return;
+	for (int32_t i = 0; i < response->replica_election_results_count; i++) {
+		const struct elect_leaders_response_replica_election_result *topic =
+			&response->replica_election_results[i];
+		struct text detail = {0};
+
+		for (int32_t j = 0; j < topic->partition_result_count; j++) {
+			if (topic->partition_result[j].error_code != KERR_NONE)
+				continue;
+			if (detail.len == 0 && request->election_type != ELECTION_PREFERRED)
+				text_add(&detail, "unclean");
+			text_add(&detail, "partition %d", topic->partition_result[j].partition_id);
+		}
+		if (detail.len > 0)
+			audit(r, ACTION_ELECT_LEADERS, ACL_TOPIC, topic->topic, detail.data);
+	}
+}
+
+static void audit_delete_groups(struct request *r)
+{
+	audit_each(r, ACTION_DELETE_GROUP, ACL_GROUP, "Results", "GroupId");
+}
+
+static bool count_success(void *count, int16_t error)
+{
+	*(size_t *)count += error == KERR_NONE;
+	return false;
+}
+
+static void audit_offsets(struct request *r)
+{
+	const struct str *group_id = message_field(r->api->request, r->body, "GroupId");
+	bool is_reset = r->api->key == API_ALTER_SHARE_GROUP_OFFSETS;
+	size_t count = 0;
+
+	(void)message_any_error(r->api->response, r->response, count_success, &count);
+	if (count > 1) /* one is the response's own error code */
+		audit(r, is_reset ? ACTION_RESET_OFFSETS : ACTION_DELETE_OFFSETS, ACL_GROUP,
+		      *group_id, "");
+}
+
+/* ---- Configs and quotas: their keys, never their values -------------------------------------- */
+
+static void audit_config_resource(struct request *r, const struct resource *resource)
+{
+	struct text name = {0}, detail = {0};
+
+	if (r->api->key == API_ALTER_CONFIGS)
+		text_add(&detail, "replaced all");
+	for (int32_t i = 0; i < resource->count; i++)
+		text_add(&detail, "%s %.*s",
+			 resource->changes[i].op == CONFIG_DELETE ? "deleted" : "set",
+			 STR(resource->changes[i].name));
+	if (detail.len == 0)
+		return;
+	switch (resource->type) {
+	case CONFIG_RESOURCE_TOPIC:
+		audit(r, ACTION_ALTER_CONFIGS, ACL_TOPIC, resource->name, detail.data);
+		return;
+	case CONFIG_RESOURCE_GROUP:
+		audit(r, ACTION_ALTER_CONFIGS, ACL_GROUP, resource->name, detail.data);
+		return;
+	case CONFIG_RESOURCE_CLIENT_METRICS:
+		text_add(&name, "client metrics %.*s", STR(resource->name));
+		break;
+	case CONFIG_RESOURCE_BROKER_LOGGER:
+		text_add(&name, "loggers of node %.*s", STR(resource->name));
+		break;
+	default:
+		if (resource->name.len > 0)
+			text_add(&name, "broker %.*s", STR(resource->name));
+		else
+			text_add(&name, "broker defaults");
+	}
+	audit(r, ACTION_ALTER_CONFIGS, ACL_CLUSTER, str_of(name.data), detail.data);
+}
+
+void audit_configs(struct request *r, const struct alteration *alteration)
+{
+	for (int32_t i = 0; i < alteration->count && !alteration->validate_only; i++)
+		if (alteration->resources[i].error == KERR_NONE)
+			audit_config_resource(r, &alteration->resources[i]);
+}
+
+static void audit_quotas(struct request *r)
+{
+	const struct alter_client_quotas_response *response = r->response;
+
+	for (int32_t i = 0; i < response->entries_count; i++) {
+		const struct alter_client_quotas_response_entry_data *entry = &response->entries[i];
+		struct text entity = {0};
+
+		if (entry->error_code != KERR_NONE)
+			continue;
+		for (int32_t j = 0; j < entry->entity_count; j++) {
+			struct str name = entry->entity[j].entity_name;
+
+			if (str_is_null(name))
+				name = STR_LIT("<default>");
+			text_add(&entity, "%.*s %.*s", STR(entry->entity[j].entity_type),
+				 STR(name));
+		}
+		audit(r, ACTION_ALTER_QUOTAS, ACL_CLUSTER, str_of(entity.data), "");
+	}
+}
+
+/* ---- Security -------------------------------------------------------------------------------- */
+
+static void audit_acl(struct request *r, const char *action, const struct acl *acl)
+{
+	struct text detail = {0};
+
+	text_add(&detail, "%s %s for %.*s from %.*s, %s", acl_permission_name(acl->permission),
+		 acl_operation_name(acl->operation), STR(acl->principal), STR(acl->host),
+		 acl_pattern_name(acl->pattern_type));
+	audit(r, action, (enum acl_resource)acl->resource_type, acl->name, detail.data);
+}
+
+static void audit_create_acls(struct request *r)
+{
+	const struct create_acls_request *request = r->body;
+	const struct create_acls_response *response = r->response;
+
+	for (int32_t i = 0; i < MIN(request->creations_count, response->results_count); i++) {
+		const struct create_acls_request_acl_creation *a = &request->creations[i];
+		const struct acl acl = {a->resource_type, a->resource_pattern_type,
+					a->operation,     a->permission_type,
+					a->resource_name, a->principal,
+					a->host};
+
+		if (response->results[i].error_code == KERR_NONE)
+			audit_acl(r, ACTION_CREATE_ACL, &acl);
+	}
+}
+
+static void audit_delete_acls(struct request *r)
+{
+	const struct delete_acls_response *response = r->response;
+
+	for (int32_t i = 0; i < response->filter_results_count; i++)
+		for (int32_t j = 0; j < response->filter_results[i].matching_acls_count; j++) {
+			const struct delete_acls_response_matching_acl *a =
+				&response->filter_results[i].matching_acls[j];
+			const struct acl acl = {
+				a->resource_type, a->pattern_type, a->operation, a->permission_type,
+				a->resource_name, a->principal,    a->host};
+
+			if (a->error_code == KERR_NONE)
+				audit_acl(r, ACTION_DELETE_ACL, &acl);
+		}
+}
+
+/* Credentials and tokens are changes of the cluster, since Describe on it lists the users. */
+static void audit_credentials(struct request *r)
+{
+	const struct alter_user_scram_credentials_response *response = r->response;
+
+	for (int32_t i = 0; i < response->results_count; i++) {
+		struct text name = {0};
+
+		if (response->results[i].error_code != KERR_NONE)
+			continue;
+		text_add(&name, "user %.*s", STR(response->results[i].user));
+		audit(r, ACTION_ALTER_CREDENTIALS, ACL_CLUSTER, str_of(name.data), "");
+	}
+}
+
+static void audit_create_token(struct request *r)
+{
+	const struct create_delegation_token_response *response = r->response;
+	struct text detail = {0};
+
+	text_add(&detail, "owner %.*s:%.*s", STR(response->principal_type),
+		 STR(response->principal_name));
+	audit(r, ACTION_CREATE_TOKEN, ACL_CLUSTER, STR_LIT("delegation token"), detail.data);
+}
+
+/* The request identifies the token only by its secret. */
+static void audit_change_token(struct request *r)
+{
+	bool is_renewal = r->api->key == API_RENEW_DELEGATION_TOKEN;
+
+	audit(r, is_renewal ? ACTION_RENEW_TOKEN : ACTION_EXPIRE_TOKEN, ACL_CLUSTER,
+	      STR_LIT("delegation token"), "");
+}
+
+/* ---- The cluster ----------------------------------------------------------------------------- */
+
+/* The updates of a request succeed or fail together. */
+static void audit_features(struct request *r)
+{
+	const struct update_features_request *request = r->body;
+
+	for (int32_t i = 0; i < request->feature_updates_count; i++) {
+		struct text name = {0}, detail = {0};
+
+		text_add(&name, "feature %.*s", STR(request->feature_updates[i].feature));
+		text_add(&detail, "level %d", request->feature_updates[i].max_version_level);
+		audit(r, ACTION_UPDATE_FEATURE, ACL_CLUSTER, str_of(name.data), detail.data);
+	}
+}
+
+static void audit_node(struct request *r, const char *action, const char *role,
+		       const char *id_field)
+{
+	const int32_t *id = message_field(r->api->request, r->body, id_field);
+	struct text name = {0};
+
+	text_add(&name, "%s %d", role, *id);
+	audit(r, action, ACL_CLUSTER, str_of(name.data), "");
+}
+
+static void audit_unregister_broker(struct request *r)
+{
+	audit_node(r, ACTION_UNREGISTER, "broker", "BrokerId");
+}
+
+static void audit_unregister_controller(struct request *r)
+{
+	audit_node(r, ACTION_UNREGISTER, "controller", "ControllerId");
+}
+
+static void audit_add_voter(struct request *r)
+{
+	audit_node(r, ACTION_ADD_VOTER, "controller", "VoterId");
+}
+
+static void audit_remove_voter(struct request *r)
+{
+	audit_node(r, ACTION_REMOVE_VOTER, "controller", "VoterId");
+}
+
+static const api_handler auditors[SHARD_APIS] = {
+	[API_CREATE_TOPICS] = audit_create_topics,
+	[API_DELETE_TOPICS] = audit_delete_topics,
+	[API_CREATE_PARTITIONS] = audit_create_partitions,
+	[API_DELETE_RECORDS] = audit_delete_records,
+	[API_ALTER_PARTITION_REASSIGNMENTS] = audit_reassignments,
+	[API_ALTER_REPLICA_LOG_DIRS] = audit_log_dirs,
+	[API_ELECT_LEADERS] = audit_elections,
+	[API_DELETE_GROUPS] = audit_delete_groups,
+	[API_OFFSET_DELETE] = audit_offsets,
+	[API_ALTER_SHARE_GROUP_OFFSETS] = audit_offsets,
+	[API_DELETE_SHARE_GROUP_OFFSETS] = audit_offsets,
+	[API_ALTER_CLIENT_QUOTAS] = audit_quotas,
+	[API_CREATE_ACLS] = audit_create_acls,
+	[API_DELETE_ACLS] = audit_delete_acls,
+	[API_ALTER_USER_SCRAM_CREDENTIALS] = audit_credentials,
+	[API_CREATE_DELEGATION_TOKEN] = audit_create_token,
+	[API_RENEW_DELEGATION_TOKEN] = audit_change_token,
+	[API_EXPIRE_DELEGATION_TOKEN] = audit_change_token,
+	[API_UPDATE_FEATURES] = audit_features,
+	[API_UNREGISTER_BROKER] = audit_unregister_broker,
+	[API_UNREGISTER_CONTROLLER] = audit_unregister_controller,
+	[API_ADD_RAFT_VOTER] = audit_add_voter,
+	[API_REMOVE_RAFT_VOTER] = audit_remove_voter,
+};
+
+void audit_request(struct request *r)
+{
+	const int16_t *error;
+	const bool *is_dry_run;
+
+	if (r->api->key >= SHARD_APIS || !auditors[r->api->key] || !r->body || r->no_response)
+		return;
+	error = message_field(r->api->response, r->response, "ErrorCode");
+	is_dry_run = message_field(r->api->request, r->body, "ValidateOnly");
+	if ((error && *error != KERR_NONE) || (is_dry_run && *is_dry_run))
+		return;
+	auditors[r->api->key](r);
+}
