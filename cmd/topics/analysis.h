@@ -3,7 +3,7 @@
 #ifndef KAVKA_CMD_TOPICS_ANALYSIS_H
 #define KAVKA_CMD_TOPICS_ANALYSIS_H
 
-#include "cmd/topics/frequent_keys.h"
+#include "monitor/frequent_keys.h"
 #include "cmd/topics/size_histogram.h"
 
 #include "base/arena.h"

@@ -7,8 +7,8 @@
  * occurrence is constant when amortized. With at most `cap` distinct keys, all counts are exact.
  *
  * Keys are identified by a 64-bit hash, so their length does not matter. */
-#ifndef KAVKA_CMD_TOPICS_FREQUENT_KEYS_H
-#define KAVKA_CMD_TOPICS_FREQUENT_KEYS_H
+#ifndef KAVKA_MONITOR_FREQUENT_KEYS_H
+#define KAVKA_MONITOR_FREQUENT_KEYS_H
 
 #include "base/buf.h"
 #include "base/map.h"

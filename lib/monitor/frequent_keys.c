@@ -1,4 +1,4 @@
-#include "cmd/topics/frequent_keys.h"
+#include "monitor/frequent_keys.h"
 
 #include "base/mem.h"
 

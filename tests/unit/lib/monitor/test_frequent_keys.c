@@ -2,7 +2,7 @@
 #include "unit/support.h"
 
 #include "base/rng.h"
-#include "cmd/topics/frequent_keys.h"
+#include "monitor/frequent_keys.h"
 
 enum { CAP = 16, DISTINCT = 200, TOTAL = 5000 };
 
