@@ -128,6 +128,7 @@ kavka_folder(range lib/range kavka_client)
 kavka_folder(cluster lib/cluster kavka_client)
 kavka_folder(spec lib/spec kavka_cluster kavka_pattern)
 kavka_folder(monitor lib/monitor kavka_cluster kavka_output)
+kavka_folder(diagnosis lib/diagnosis kavka_monitor)
 kavka_folder(transfer lib/transfer kavka_cluster)
 kavka_folder(backup lib/backup kavka_object)
 
@@ -190,7 +191,7 @@ file(GLOB_RECURSE cmd_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} cmd
 list(JOIN extra_folders "|" extra_pattern)
 list(FILTER cmd_sources EXCLUDE REGEX "^(cmd/main.c|cmd/cli|${extra_pattern})(/|$)")
 add_library(kavka_cmd STATIC ${cmd_sources})
-target_link_libraries(kavka_cmd PUBLIC kavka_cli kavka_backup kavka_monitor kavka_spec
+target_link_libraries(kavka_cmd PUBLIC kavka_cli kavka_backup kavka_diagnosis kavka_spec
 	kavka_transfer kavka_broker_server)
 embed_files(kavka_cmd completion_templates completions)
 

@@ -1,8 +1,10 @@
 /* doctor: why a client cannot connect or produce. */
 #include "cmd/cli/subcommands.h"
 #include "cmd/doctor/doctor_int.h"
+#include "cmd/cli/admin/undo.h"
 #include "cmd/cli/connection/denial_hint.h"
 
+#include "base/clock.h"
 #include "base/host_port.h"
 #include "base/mem.h"
 #include "client/admin/rights.h"
@@ -204,6 +206,8 @@ static int doctor_check(struct doctor *d, struct err *err)
 	}
 	if (rc < 0)
 		return rc;
+	inquiry_init(&d->inquiry, d->client, &d->run->arena, d->args->timeout_ms);
+	d->facts.cluster_options = undo_cluster_options(d->run, &d->args->cluster);
 	finding_section(d, "cluster");
 	if (!doctor_metadata(d) || !doctor_listeners(d))
 		return 0;
@@ -214,6 +218,8 @@ static int doctor_check(struct doctor *d, struct err *err)
 		doctor_topic(d, d->args->topic);
 	if (d->args->group)
 		doctor_group(d, d->args->group);
+	d->facts.now_ms = clock_wall_ms();
+	finding_causes(d);
 	return 0;
 }
 

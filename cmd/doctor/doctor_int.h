@@ -11,6 +11,8 @@
 #include "client/admin/admin.h"
 #include "cluster/hidden.h"
 #include "cluster/state.h"
+#include "diagnosis/diagnosis.h"
+#include "diagnosis/inquiry.h"
 #include "net/probe.h"
 
 struct doctor_args {
@@ -43,7 +45,7 @@ struct doctor {
 	enum output_format format;
 	unsigned counts[LEVEL_COUNT];
 	bool is_digest; /* findings are held back, and grouped by finding_digest() */
-	struct finding *held;
+	struct report_entry *held;
 	size_t held_count, held_cap;
 
 	struct client_config *config;
@@ -59,6 +61,10 @@ struct doctor {
 	struct doctor_broker *brokers;
 	unsigned broker_count;
 
+	/* The checks gather the facts, and finding_causes() judges them at the end. */
+	struct inquiry inquiry;
+	struct facts facts;
+
 	/* Set by doctor_partitions(): what would obstruct kavka reassign. */
 	int32_t stranded_factor_max; /* among partitions with a replica on a broker that is down */
 	bool has_leaderless;
@@ -73,6 +79,8 @@ void finding(struct doctor *d, enum level level, const char *check, const char *
 const char *finding_scope(const struct doctor *d);
 /* A line of its own above the findings that follow. */
 void finding_section(const struct doctor *d, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Reports what the rules find in d->facts, and the gaps of d->inquiry. */
+void finding_causes(struct doctor *d);
 /* Prints and frees the findings that were held back. */
 void finding_digest(struct doctor *d);
 void finding_summary(const struct doctor *d);

@@ -13,9 +13,10 @@
 /* Of findings that differ only in their subject and text, a digest shows so many. */
 #define DIGEST_ALIKE_MAX 3
 
-struct finding {
+struct report_entry {
 	enum level level;
 	const char *check, *subject, *text, *remedy;
+	const struct finding *cause; /* NULL: the result of a check */
 	bool is_shown;
 };
 
@@ -28,6 +29,8 @@ static const struct {
 	[LEVEL_WARN] = {"WARN", "WARN", TONE_YELLOW},
 	[LEVEL_FAIL] = {"FAIL", "FAIL", TONE_RED},
 };
+
+static const char *const certainties[] = {[CAUSE_LIKELY] = "likely", [CAUSE_PROVEN] = "proven"};
 
 static void finding_print(enum level level, const char *check, const char *subject,
 			  const char *text)
@@ -42,7 +45,7 @@ static void remedy_print(const char *remedy)
 		print_text("                  -> %s\n", remedy);
 }
 
-static void finding_hold(struct doctor *d, struct finding f)
+static void finding_hold(struct doctor *d, struct report_entry f)
 {
 	struct arena *a = &d->run->arena;
 
@@ -59,6 +62,58 @@ const char *finding_scope(const struct doctor *d)
 	return d->format != OUTPUT_JSON && hidden_are_possible(&d->hidden) ? "visible " : "";
 }
 
+static void cause_json(struct json_out *j, const struct finding *f)
+{
+	json_out_text(j, "cause", f->rule->cause);
+	json_out_text(j, "certainty", certainties[f->certainty]);
+	json_out_text(j, "command", f->command);
+	json_out_open(j, "evidence", '{');
+	for (const struct evidence *e = f->evidence; e < f->evidence + f->evidence_count; e++) {
+		switch (e->type) {
+		case EVIDENCE_INT: json_out_int(j, e->key, e->integer); break;
+		case EVIDENCE_REAL: json_out_double(j, e->key, e->real); break;
+		case EVIDENCE_TEXT: json_out_bytes(j, e->key, e->text); break;
+		}
+	}
+	json_out_close(j, '}');
+}
+
+static void entry_json(const struct doctor *d, const struct report_entry *e)
+{
+	struct json_out j = {0};
+
+	json_out_open(&j, NULL, '{');
+	json_out_text(&j, "status", levels[e->level].json);
+	json_out_text(&j, "check", e->check);
+	json_out_text(&j, "subject", e->subject);
+	json_out_text(&j, "message", e->text);
+	json_out_text(&j, "remedy", e->remedy);
+	if (hidden_are_possible(&d->hidden) &&
+	    (strcmp(e->check, "partitions") == 0 || strcmp(e->check, "group") == 0))
+		json_out_bool(&j, "visibleOnly", true);
+	if (e->cause)
+		cause_json(&j, e->cause);
+	json_out_close(&j, '}');
+	print_byte('\n');
+}
+
+static void entry_report(struct doctor *d, struct report_entry e)
+{
+	d->counts[e.level]++;
+	if (d->format == OUTPUT_JSON) {
+		entry_json(d, &e);
+	} else if (e.level <= LEVEL_INFO && output_is_quiet()) {
+		return;
+	} else if (d->is_digest) {
+		finding_hold(d, e);
+	} else {
+		finding_print(e.level, e.check, e.subject, e.text);
+		remedy_print(e.remedy);
+	}
+	/* The next check may take seconds. */
+	print_flush();
+}
+
 void finding(struct doctor *d, enum level level, const char *check, const char *subject,
 	     const char *remedy, const char *fmt, ...)
 {
@@ -68,31 +123,39 @@ void finding(struct doctor *d, enum level level, const char *check, const char *
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	d->counts[level]++;
-	if (d->format == OUTPUT_JSON) {
-		struct json_out j = {0};
+	entry_report(d, (struct report_entry){level, check, subject, text, .remedy = remedy});
+}
 
-		json_out_open(&j, NULL, '{');
-		json_out_text(&j, "status", levels[level].json);
-		json_out_text(&j, "check", check);
-		json_out_text(&j, "subject", subject);
-		json_out_text(&j, "message", text);
-		json_out_text(&j, "remedy", remedy);
-		if (hidden_are_possible(&d->hidden) &&
-		    (strcmp(check, "partitions") == 0 || strcmp(check, "group") == 0))
-			json_out_bool(&j, "visibleOnly", true);
-		json_out_close(&j, '}');
-		print_byte('\n');
-	} else if (level <= LEVEL_INFO && output_is_quiet()) {
-		return;
-	} else if (d->is_digest) {
-		finding_hold(d, (struct finding){level, check, subject, text, remedy, false});
-	} else {
-		finding_print(level, check, subject, text);
-		remedy_print(remedy);
-	}
-	/* The next check may take seconds. */
-	print_flush();
+static void cause_report(struct doctor *d, const struct finding *f)
+{
+	struct report_entry e = {
+		.level = f->severity == SEVERITY_WARN ? LEVEL_WARN : LEVEL_INFO,
+		.check = "cause",
+		.subject = f->subject,
+		.text = f->message,
+		.remedy = f->advice ? f->advice : f->command,
+		.cause = f,
+	};
+
+	if (d->format != OUTPUT_JSON)
+		e.text = arena_printf(f->arena, "%s (%s)", f->message, certainties[f->certainty]);
+	if (f->advice && f->command)
+		e.remedy = arena_printf(f->arena, "%s: %s", f->advice, f->command);
+	entry_report(d, e);
+}
+
+void finding_causes(struct doctor *d)
+{
+	struct finding *causes;
+	size_t count = diagnose(&d->facts, &d->run->arena, &causes);
+
+	if (count > 0 || d->inquiry.gaps)
+		finding_section(d, "diagnosis");
+	for (size_t i = 0; i < count; i++)
+		cause_report(d, &causes[i]);
+	for (const struct gap *gap = d->inquiry.gaps; gap; gap = gap->next)
+		finding(d, LEVEL_INFO, "evidence", "incomplete", NULL, "could not see %s: %s",
+			gap->what, gap->reason);
 }
 
 void finding_section(const struct doctor *d, const char *fmt, ...)
@@ -109,7 +172,7 @@ void finding_section(const struct doctor *d, const char *fmt, ...)
 }
 
 /* Findings with the same remedy have the same cause. */
-static bool findings_are_related(const struct finding *a, const struct finding *b)
+static bool findings_are_related(const struct report_entry *a, const struct report_entry *b)
 {
 	if (a->remedy && b->remedy)
 		return strcmp(a->remedy, b->remedy) == 0;
@@ -117,11 +180,11 @@ static bool findings_are_related(const struct finding *a, const struct finding *
 }
 
 /* Prints `first` and the related findings of its level and check. */
-static void digest_alike(struct doctor *d, struct finding *first)
+static void digest_alike(struct doctor *d, struct report_entry *first)
 {
 	size_t count = 0;
 
-	for (struct finding *f = first; f < d->held + d->held_count; f++) {
+	for (struct report_entry *f = first; f < d->held + d->held_count; f++) {
 		if (f->level != first->level || strcmp(f->check, first->check) != 0 ||
 		    !findings_are_related(f, first))
 			continue;
@@ -136,13 +199,13 @@ static void digest_alike(struct doctor *d, struct finding *first)
 
 static void digest_causes(struct doctor *d, enum level level, bool needs_remedy)
 {
-	const struct finding *end = d->held + d->held_count;
+	const struct report_entry *end = d->held + d->held_count;
 
-	for (const struct finding *worst = d->held; worst < end; worst++) {
+	for (const struct report_entry *worst = d->held; worst < end; worst++) {
 		if (worst->is_shown || worst->level != level || (needs_remedy && !worst->remedy))
 			continue;
 		for (enum level at = level; at > LEVEL_OK; at--)
-			for (struct finding *f = d->held; f < end; f++)
+			for (struct report_entry *f = d->held; f < end; f++)
 				if (!f->is_shown && f->level == at &&
 				    findings_are_related(f, worst))
 					digest_alike(d, f);
@@ -154,14 +217,14 @@ static void digest_causes(struct doctor *d, enum level level, bool needs_remedy)
 static void digest_passed(struct doctor *d)
 {
 	struct text_list repeated = text_list_of(&d->run->arena, ", ");
-	const struct finding *end = d->held + d->held_count;
+	const struct report_entry *end = d->held + d->held_count;
 
-	for (struct finding *first = d->held; first < end; first++) {
+	for (struct report_entry *first = d->held; first < end; first++) {
 		size_t count = 0;
 
 		if (first->is_shown)
 			continue;
-		for (struct finding *f = first; f < end; f++)
+		for (struct report_entry *f = first; f < end; f++)
 			if (!f->is_shown && strcmp(f->check, first->check) == 0) {
 				f->is_shown = true;
 				count++;

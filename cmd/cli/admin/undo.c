@@ -125,6 +125,19 @@ static void undo_add_cluster(struct undo *u)
 		    str_of(address->value));
 }
 
+const char *undo_cluster_options(struct run *run, const struct cluster_args *cluster)
+{
+	struct undo u = {
+		.run = run,
+		.cluster = cluster,
+		.words = text_list_of(&run->arena, " "),
+		.omitted = text_list_of(&run->arena, ", "),
+	};
+
+	undo_add_cluster(&u);
+	return u.words.text;
+}
+
 void undo_end(struct undo *u)
 {
 	u->omitted = text_list_of(&u->run->arena, ", ");

@@ -1,6 +1,6 @@
 #include "client/admin/open_txn.h"
 
-#include "client/admin/admin_batch.h"
+#include "client/admin/admin.h"
 
 #include <inttypes.h>
 
@@ -15,9 +15,9 @@ static const void *open_txn_await(struct admin_batch *batch, struct call *call)
 	return rc == 0 ? call->response : NULL;
 }
 
-/* -1: not found. */
-static int64_t open_txn_producer_id(struct admin_batch *batch, struct str topic, int32_t partition,
-				    int64_t offset)
+int open_txn_producers(struct admin_batch *batch, struct str topic, int32_t partition,
+		       const struct describe_producers_response_partition_response **out,
+		       struct err *err)
 {
 	struct arena *arena = &batch->arena;
 	struct describe_producers_request *request = WIRE_NEW(arena, describe_producers_request);
@@ -32,24 +32,21 @@ static int64_t open_txn_producer_id(struct admin_batch *batch, struct str topic,
 	request->topics->partition_indexes = arena_memdup(arena, &partition, sizeof(partition));
 	request->topics->partition_indexes_count = 1;
 
-	const struct describe_producers_response *r =
-		open_txn_await(batch, admin_batch_add(batch, call));
+	struct call *sent = admin_batch_add(batch, call);
+	int rc = admin_batch_await(batch, sent, err);
 
-	if (!r || r->topics_count != 1 || r->topics->partitions_count != 1)
-		return -1;
+	if (rc < 0)
+		return rc;
 
-	const struct describe_producers_response_partition_response *p = r->topics->partitions;
-	int64_t producer_id = -1;
+	const struct describe_producers_response *r = sent->response;
 
-	for (int32_t i = 0; i < p->active_producers_count; i++) {
-		int64_t start_offset = p->active_producers[i].current_txn_start_offset;
-
-		if (start_offset >= 0 && start_offset <= offset) {
-			producer_id = p->active_producers[i].producer_id;
-			offset = start_offset;
-		}
-	}
-	return producer_id;
+	if (r->topics_count != 1 || r->topics->partitions_count != 1)
+		return err_set(err, E_MALFORMED, "the response lacks the partition");
+	if (r->topics->partitions->error_code)
+		return admin_error(err, r->topics->partitions->error_code, STR_NULL,
+				   "describing producers");
+	*out = r->topics->partitions;
+	return 0;
 }
 
 /* Any broker may be the coordinator. The result belongs to the batch; null: not found. */
@@ -77,21 +74,68 @@ static struct str open_txn_id(struct admin_batch *batch, int64_t producer_id)
 	return STR_NULL;
 }
 
+bool open_txn_find(struct admin_batch *batch,
+		   const struct describe_producers_response_partition_response *producers,
+		   int64_t offset, struct open_txn *out)
+{
+	*out = (struct open_txn){
+		.producer_id = -1, .first_offset = offset, .start_ms = -1, .timeout_ms = -1};
+	for (int32_t i = 0; i < producers->active_producers_count; i++) {
+		const struct describe_producers_response_producer_state *p =
+			&producers->active_producers[i];
+
+		if (p->current_txn_start_offset < 0 ||
+		    p->current_txn_start_offset > out->first_offset)
+			continue;
+		out->producer_id = p->producer_id;
+		out->first_offset = p->current_txn_start_offset;
+		out->last_timestamp = p->last_timestamp;
+	}
+	if (out->producer_id < 0)
+		return false;
+	out->id = open_txn_id(batch, out->producer_id);
+	return true;
+}
+
+void open_txn_describe(struct admin_batch *batch, struct open_txn *txn)
+{
+	struct describe_transactions_request *request =
+		WIRE_NEW(&batch->arena, describe_transactions_request);
+	const struct call call = {.target = TO_TXN(txn->id),
+				  .api_key = API_DESCRIBE_TRANSACTIONS,
+				  .is_probe = true,
+				  .request = request};
+
+	request->transactional_ids = arena_memdup(&batch->arena, &txn->id, sizeof(txn->id));
+	request->transactional_ids_count = 1;
+
+	const struct describe_transactions_response *r =
+		open_txn_await(batch, admin_batch_add(batch, call));
+
+	if (!r || r->transaction_states_count != 1 || r->transaction_states->error_code)
+		return;
+	txn->start_ms = r->transaction_states->transaction_start_time_ms;
+	txn->timeout_ms = r->transaction_states->transaction_timeout_ms;
+}
+
 const char *open_txn_label(struct client *client, struct str topic, int32_t partition,
 			   int64_t offset, struct arena *arena)
 {
+	const struct describe_producers_response_partition_response *producers = NULL;
 	struct admin_batch batch;
+	struct err ignored = {0};
+	struct open_txn txn;
 	const char *label = "";
 
 	admin_batch_init(&batch, client, true);
-
-	int64_t producer_id = open_txn_producer_id(&batch, topic, partition, offset);
-	struct str id = producer_id >= 0 ? open_txn_id(&batch, producer_id) : STR_NULL;
-
-	if (!str_is_null(id))
-		label = arena_printf(arena, " (transactional id '%.*s')", STR(id));
-	else if (producer_id >= 0)
-		label = arena_printf(arena, " (producer id %" PRId64 ")", producer_id);
+	if (open_txn_producers(&batch, topic, partition, &producers, &ignored) == E_INTERRUPTED)
+		client_interrupt(client);
+	if (producers && open_txn_find(&batch, producers, offset, &txn)) {
+		if (str_is_null(txn.id))
+			label = arena_printf(arena, " (producer id %" PRId64 ")", txn.producer_id);
+		else
+			label = arena_printf(arena, " (transactional id '%.*s')", STR(txn.id));
+	}
 	admin_batch_fini(&batch);
 	return label;
 }

@@ -2,7 +2,7 @@
 #ifndef KAVKA_CLIENT_ADMIN_OPEN_TXN_H
 #define KAVKA_CLIENT_ADMIN_OPEN_TXN_H
 
-#include "client/client.h"
+#include "client/admin/admin_batch.h"
 
 /* A command identifies the transactions of at most this many partitions. */
 #define OPEN_TXN_LABELS_MAX 8
@@ -13,5 +13,26 @@
  * for the client's next wait. The result is in `arena`. */
 const char *open_txn_label(struct client *client, struct str topic, int32_t partition,
 			   int64_t offset, struct arena *arena);
+
+/* ---- The same in steps, whose results belong to the batch ------------------------------------ */
+
+struct open_txn {
+	int64_t producer_id, first_offset;
+	int64_t last_timestamp; /* of the producer's last record in the partition */
+	struct str id;          /* null: no coordinator lists it for this principal */
+	/* From the coordinator; -1: unknown. */
+	int64_t start_ms, timeout_ms;
+};
+
+/* DescribeProducers, which needs Read on the topic. Sets `out` only on success. */
+MUST_USE int open_txn_producers(struct admin_batch *batch, struct str topic, int32_t partition,
+				const struct describe_producers_response_partition_response **out,
+				struct err *err);
+/* False if none of these producers has an open transaction that began at or before `offset`. */
+bool open_txn_find(struct admin_batch *batch,
+		   const struct describe_producers_response_partition_response *producers,
+		   int64_t offset, struct open_txn *out);
+/* Adds the start and the timeout of a transaction that has an id. */
+void open_txn_describe(struct admin_batch *batch, struct open_txn *txn);
 
 #endif

@@ -196,6 +196,7 @@ static void target_take(struct peek *p, struct peek_target *t,
 {
 	int64_t before = t->next_offset;
 
+	p->fetched_bytes += data->records.len;
 	if (data->error_code)
 		target_finish(p, t, PEEK_FAILED, data->error_code);
 	else if (target_read(p, t, data) < 0)

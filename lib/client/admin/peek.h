@@ -95,6 +95,7 @@ struct peek {
 	int32_t window_bytes; /* of every fetch of a target; 0: it grows from PEEK_WINDOW_BYTES */
 
 	size_t finished_count; /* targets that are no longer pending */
+	size_t fetched_bytes;
 	bool is_full;          /* it has stopped at PEEK_KEPT_BYTES_MAX */
 
 	/* private */

@@ -1,0 +1,173 @@
+#include "diagnosis/diagnosis.h"
+
+#include "monitor/figures.h"
+#include "output/escape.h"
+#include "output/size_text.h"
+#include "output/text_width.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+/* Wide enough for a UUID. */
+#define KEY_COLUMNS_MAX 40
+
+const struct rule diagnosis_rules[] = {
+#define RULE(...) {__VA_ARGS__},
+#include "diagnosis/rules.def"
+#undef RULE
+	{0},
+};
+
+size_t diagnose(const struct facts *facts, struct arena *arena, struct finding **out)
+{
+	const void *gathered[SCOPE_COUNT] = {
+		[SCOPE_GROUP] = facts->group,
+		[SCOPE_TOPIC] = facts->topic,
+		[SCOPE_BROKER] = facts->broker,
+	};
+	size_t count = 0;
+
+	*out = arena_array(arena, ARRAY_LEN(diagnosis_rules), sizeof(**out));
+	for (const struct rule *rule = diagnosis_rules; rule->judge; rule++) {
+		struct finding f = {.arena = arena, .rule = rule};
+
+		if (gathered[rule->scope])
+			rule->judge(facts, &f);
+		if (f.message)
+			(*out)[count++] = f;
+	}
+	return count;
+}
+
+/* ---- Findings -------------------------------------------------------------------------------- */
+
+PRINTF_LIKE(2, 0)
+static const char *finding_format(struct finding *f, const char *fmt, va_list args)
+{
+	va_list measured;
+
+	va_copy(measured, args);
+
+	size_t size = (size_t)vsnprintf(NULL, 0, fmt, measured) + 1;
+	char *text = arena_alloc(f->arena, size);
+
+	va_end(measured);
+	vsnprintf(text, size, fmt, args);
+	return text;
+}
+
+void finding_state(struct finding *f, enum severity severity, enum certainty certainty,
+		   const char *subject, const char *fmt, ...)
+{
+	va_list args;
+
+	f->severity = severity;
+	f->certainty = certainty;
+	f->subject = subject;
+	va_start(args, fmt);
+	f->message = finding_format(f, fmt, args);
+	va_end(args);
+}
+
+void finding_advise(struct finding *f, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	f->advice = finding_format(f, fmt, args);
+	va_end(args);
+}
+
+void finding_command(struct finding *f, const struct facts *facts, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	f->command = arena_printf(f->arena, "kavka %s", finding_format(f, fmt, args));
+	va_end(args);
+	if (facts->cluster_options && *facts->cluster_options)
+		f->command = arena_printf(f->arena, "%s %s", f->command, facts->cluster_options);
+}
+
+static void evidence_add(struct finding *f, struct evidence e)
+{
+	assert(f->evidence_count < FINDING_EVIDENCE_MAX);
+	f->evidence[f->evidence_count++] = e;
+}
+
+void evidence_int(struct finding *f, const char *key, int64_t value)
+{
+	evidence_add(f, (struct evidence){key, EVIDENCE_INT, .integer = value});
+}
+
+void evidence_real(struct finding *f, const char *key, double value)
+{
+	evidence_add(f, (struct evidence){key, EVIDENCE_REAL, .real = value});
+}
+
+void evidence_text(struct finding *f, const char *key, struct str value)
+{
+	evidence_add(f, (struct evidence){key, EVIDENCE_TEXT, .text = str_dup(f->arena, value)});
+}
+
+/* ---- Quoting --------------------------------------------------------------------------------- */
+
+const char *quote_count(struct finding *f, int64_t count)
+{
+	char *text = arena_alloc(f->arena, FIGURE_MAX);
+
+	figure_count(text, count);
+	return text;
+}
+
+const char *quote_duration(struct finding *f, int64_t ms)
+{
+	char *text = arena_alloc(f->arena, FIGURE_MAX);
+
+	figure_duration(text, ms / 1000);
+	return text;
+}
+
+const char *quote_size(struct finding *f, int64_t bytes)
+{
+	return size_text(f->arena, bytes);
+}
+
+const char *quote_name(struct finding *f, struct str name)
+{
+	return escape_terminal_str(f->arena, name);
+}
+
+/* Takes `text`. */
+static const char *quote_finish(struct finding *f, struct out *text)
+{
+	const char *copy = arena_strndup(f->arena, (const char *)text->data, text->len);
+
+	out_fini(text);
+	return copy;
+}
+
+const char *quote_key(struct finding *f, struct str key)
+{
+	struct out text;
+
+	out_init(&text, SIZE_MAX / 2);
+	out_byte(&text, '\'');
+	text_width_fit(&text, key, KEY_COLUMNS_MAX, str_of("..."));
+	out_byte(&text, '\'');
+	return quote_finish(f, &text);
+}
+
+const char *quote_word(struct finding *f, struct str word)
+{
+	struct out text;
+
+	out_init(&text, SIZE_MAX / 2);
+	escape_shell(&text, word);
+	return quote_finish(f, &text);
+}
+
+const char *quote_partition(struct finding *f, struct str topic, int32_t partition)
+{
+	return arena_printf(f->arena, "%s-%d", quote_name(f, topic), partition);
+}

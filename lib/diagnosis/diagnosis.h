@@ -1,0 +1,104 @@
+/* Names the causes of incidents: facts in, findings out.
+ *
+ *	struct facts facts = {.now_ms = clock_wall_ms(), .topic = ...};	// see inquiry.h
+ *	size_t count = diagnose(&facts, arena, &findings);
+ *
+ * A rule is a pure function and a row of rules.def. It stays silent if a fact that it needs is
+ * unknown. It gives at most one finding, which quotes the worst case and counts the others. */
+#ifndef KAVKA_DIAGNOSIS_DIAGNOSIS_H
+#define KAVKA_DIAGNOSIS_DIAGNOSIS_H
+
+#include "base/arena.h"
+#include "base/buf.h"
+
+#include <stdbool.h>
+
+#define FINDING_EVIDENCE_MAX 12
+
+struct facts {
+	int64_t now_ms;
+	const char *cluster_options; /* select this cluster in a command; NULL: none are needed */
+	/* NULL: not gathered, so the rules of that scope are skipped. */
+	const struct topic_facts *topic;
+	const struct group_facts *group;
+	const struct broker_facts *broker;
+};
+
+/* A member of a finding's JSON. */
+struct evidence {
+	const char *key;
+	enum { EVIDENCE_INT, EVIDENCE_REAL, EVIDENCE_TEXT } type;
+	union {
+		int64_t integer;
+		double real;
+		struct str text;
+	};
+};
+
+enum severity {
+	SEVERITY_INFO, /* it works as configured */
+	SEVERITY_WARN,
+};
+
+enum certainty { CAUSE_LIKELY, CAUSE_PROVEN };
+
+/* The caller of a rule sets `arena`, and zeroes the rest. */
+struct finding {
+	struct arena *arena;
+	const struct rule *rule;
+	enum severity severity;
+	enum certainty certainty;
+	const char *subject; /* a topic, partition, group or client */
+	const char *message; /* NULL: the rule does not apply */
+	const char *advice;  /* NULL: none */
+	const char *command; /* follows the advice, and can be pasted; NULL: none */
+	struct evidence evidence[FINDING_EVIDENCE_MAX];
+	size_t evidence_count;
+};
+
+enum rule_scope { SCOPE_GROUP, SCOPE_TOPIC, SCOPE_BROKER, SCOPE_COUNT };
+
+typedef void rule_fn(const struct facts *facts, struct finding *f);
+
+struct rule {
+	rule_fn *judge;
+	const char *cause;
+	enum rule_scope scope;
+	const char *symptom, *explanation;
+};
+
+#define RULE(judge, ...) rule_fn judge;
+#include "diagnosis/rules.def"
+#undef RULE
+
+/* Ends with a zeroed row. */
+extern const struct rule diagnosis_rules[];
+
+/* Gives the findings in `arena`, in the order of the rules, and returns their number. */
+size_t diagnose(const struct facts *facts, struct arena *arena, struct finding **out);
+
+/* ---- For rules ------------------------------------------------------------------------------- */
+
+/* The message quotes the evidence. The report adds whether the cause is proven or likely. */
+void finding_state(struct finding *f, enum severity severity, enum certainty certainty,
+		   const char *subject, const char *fmt, ...) PRINTF_LIKE(5, 6);
+void finding_advise(struct finding *f, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Sets "kavka ARGUMENTS CLUSTER_OPTIONS". A command that loses data must be its dry run. */
+void finding_command(struct finding *f, const struct facts *facts, const char *fmt, ...)
+	PRINTF_LIKE(3, 4);
+
+/* Keys are in camel case, with the unit last. Text is copied, and may be null or binary. */
+void evidence_int(struct finding *f, const char *key, int64_t value);
+void evidence_real(struct finding *f, const char *key, double value);
+void evidence_text(struct finding *f, const char *key, struct str value);
+
+/* Parts of a message or command, in the finding's arena. */
+const char *quote_count(struct finding *f, int64_t count);  /* "1,440" */
+const char *quote_duration(struct finding *f, int64_t ms);  /* "3m40s" */
+const char *quote_size(struct finding *f, int64_t bytes);   /* "1.5 MiB" */
+const char *quote_name(struct finding *f, struct str name); /* escaped */
+const char *quote_key(struct finding *f, struct str key);   /* escaped, shortened, in quotes */
+const char *quote_word(struct finding *f, struct str word); /* for a shell */
+const char *quote_partition(struct finding *f, struct str topic, int32_t partition);
+
+#endif

@@ -1,0 +1,152 @@
+#include "diagnosis/inquiry.h"
+
+#include "client/admin/admin.h"
+
+#include <string.h>
+
+/* A broker returns a whole batch however small the window, by default of up to this size. */
+#define WHOLE_BATCH_BYTES (1 << 20)
+
+void inquiry_init(struct inquiry *q, struct client *client, struct arena *arena, int64_t timeout_ms)
+{
+	*q = (struct inquiry){
+		.client = client,
+		.arena = arena,
+		.timeout_ms = timeout_ms,
+		.fetch_bytes_left = INQUIRY_FETCH_BYTES,
+		.producer_partitions_left = INQUIRY_PRODUCER_PARTITIONS,
+	};
+}
+
+void inquiry_begin(struct inquiry *q)
+{
+	timed_reader_init(&q->reader, q->client, q->timeout_ms);
+	timed_reader_step(&q->reader, 100);
+}
+
+void inquiry_end(struct inquiry *q)
+{
+	timed_reader_fini(&q->reader);
+}
+
+/* ---- Gaps ------------------------------------------------------------------------------------ */
+
+void inquiry_gap(struct inquiry *q, const char *what, const char *reason)
+{
+	struct gap **gap = &q->gaps;
+
+	while (*gap && strcmp((*gap)->reason, reason) != 0)
+		gap = &(*gap)->next;
+	if (!*gap)
+		*gap = arena_memdup(q->arena, &(struct gap){what, reason, NULL}, sizeof(**gap));
+	else if (!strstr((*gap)->what, what))
+		(*gap)->what = arena_printf(q->arena, "%s, %s", (*gap)->what, what);
+}
+
+void inquiry_failed(struct inquiry *q, const char *what, const struct err *err,
+		    const char *permission)
+{
+	if (err->code == E_INTERRUPTED)
+		inquiry_gap(q, what, "needs a longer --timeout");
+	else if (fact_status_of(err) == FACT_DENIED)
+		inquiry_gap(q, what, arena_printf(q->arena, "needs %s", permission));
+	else if (fact_status_of(err) == FACT_UNSUPPORTED)
+		inquiry_gap(q, what, "not supported by the broker");
+	else
+		inquiry_gap(q, what, arena_strdup(q->arena, err_message(err)));
+}
+
+static void inquiry_read_failed(struct inquiry *q, const char *what, const struct err *err,
+				struct str topic)
+{
+	inquiry_failed(q, what, err, arena_printf(q->arena, "Read on topic %.*s", STR(topic)));
+}
+
+/* ---- Records --------------------------------------------------------------------------------- */
+
+static int inquiry_skip_remote(struct inquiry *q, struct peek *peek, struct err *err)
+{
+	struct position *starts = arena_array(q->arena, peek->count, sizeof(*starts));
+
+	for (size_t i = 0; i < peek->count; i++)
+		starts[i] = (struct position){.topic = peek->targets[i].topic,
+					      .partition = peek->targets[i].partition,
+					      .offset = OFFSET_EARLIEST_LOCAL,
+					      .leader_epoch = -1};
+
+	int rc = admin_batch_offsets(&q->reader.batch, starts, peek->count, false, NULL, err);
+
+	/* A broker without this lookup has no tiered storage (KIP-405). */
+	if (rc < 0)
+		return fact_status_of(err) == FACT_UNSUPPORTED ? 0 : rc;
+	for (size_t i = 0; i < peek->count; i++)
+		peek->targets[i].offset = MAX(peek->targets[i].offset, starts[i].offset);
+	return 0;
+}
+
+bool inquiry_peek(struct inquiry *q, struct peek *peek, const char *what)
+{
+	int64_t affordable = q->fetch_bytes_left / MAX(peek->window_bytes, WHOLE_BATCH_BYTES);
+	struct err err = {0};
+
+	assert(peek->window_bytes > 0);
+	if (peek->count == 0)
+		return true;
+	if (q->fetch_bytes_left <= 0) {
+		inquiry_gap(q, what, "a diagnosis fetches at most 8 MB");
+		return false;
+	}
+	peek->client = q->client;
+	peek->fails_fast = true;
+	peek->round_max = 1;
+	peek->count = MIN(peek->count, (size_t)MAX(affordable, (int64_t)1));
+	peek->window_bytes = (int32_t)MIN((int64_t)peek->window_bytes, q->fetch_bytes_left);
+
+	struct str topic = peek->targets->topic;
+	int rc = inquiry_skip_remote(q, peek, &err);
+
+	if (rc == 0)
+		rc = peek_run(peek, &err);
+	q->fetch_bytes_left -= (int64_t)peek->fetched_bytes;
+	for (size_t i = 0; rc == 0 && i < peek->count; i++) {
+		topic = peek->targets[i].topic;
+		if (peek->targets[i].state == PEEK_FAILED)
+			rc = admin_error(&err, peek->targets[i].error, STR_NULL, "fetching");
+	}
+	if (rc < 0)
+		inquiry_read_failed(q, what, &err, topic);
+	return rc == 0;
+}
+
+/* ---- Producers ------------------------------------------------------------------------------- */
+
+const struct describe_producers_response_partition_response *
+inquiry_producers(struct inquiry *q, struct str topic, int32_t partition)
+{
+	const struct describe_producers_response_partition_response *producers = NULL;
+	struct err err = {0};
+
+	if (q->producer_partitions_left == 0)
+		return NULL;
+	q->producer_partitions_left--;
+	if (open_txn_producers(&q->reader.batch, topic, partition, &producers, &err) < 0)
+		inquiry_read_failed(q, "the producers", &err, topic);
+	return producers;
+}
+
+bool inquiry_open_txn(struct inquiry *q, struct str topic, int32_t partition,
+		      int64_t last_stable_offset, struct open_txn *out)
+{
+	const struct describe_producers_response_partition_response *producers =
+		inquiry_producers(q, topic, partition);
+
+	if (!producers || !open_txn_find(&q->reader.batch, producers, last_stable_offset, out))
+		return false;
+	if (str_is_null(out->id))
+		inquiry_gap(q, "the id of an open transaction",
+			    "needs Describe on that transactional id");
+	else
+		open_txn_describe(&q->reader.batch, out);
+	out->id = str_dup(q->arena, out->id);
+	return true;
+}
