@@ -1,0 +1,205 @@
+"""Incidents of consumer groups, and their healthy look-alikes."""
+
+import time
+
+from stage import DAY_MS, HOUR_MS, MINUTE_MS, ago
+from table import OF_GROUP, OF_TOPIC, healthy, incident
+
+
+def mostly_one_key(i):
+    return "merchant-7" if i % 8 else f"shopper-{i}"
+
+
+def transactional_producer(s):
+    producer = s.producer(transactional_id="importer", transaction_timeout_ms=15 * MINUTE_MS)
+    producer.init_transactions(120)
+    return producer
+
+
+def set_quota(s, client_id, bytes_per_second):
+    s.kavka("configs", "--alter", "--entity-type", "clients", "--entity-name", client_id,
+            "--add-config", f"consumer_byte_rate={bytes_per_second}")
+
+
+@incident(OF_GROUP, "crash-loop", "offset 12 of payments-1", is_short=True)
+def group_crash_loop(s):
+    s.create(2)
+    s.write(40, partition=1, value=lambda i: "poison" if i == 12 else "ok")
+    s.member("worker-a")
+
+
+@incident(OF_GROUP, "stuck-member", "worker-. .*payments-1")
+def group_stuck_member(s):
+    s.create(2)
+    s.member("worker-a")
+    s.member("worker-b")
+    s.await_members(2)
+    s.feed(10, value=lambda i: "hang" if i == 101 else "ok")
+
+
+@incident(OF_GROUP, "rejoining-member", "worker-b")
+def group_poll_interval(s):
+    s.create(2)
+    s.feed(4)
+    s.member("worker-a")
+    session = {"session_timeout_ms": 6000} if s.options.protocol == "classic" else {}
+    s.member("worker-b", work_ms=9000, max_poll_interval_ms=6000, **session)
+
+
+@incident(OF_GROUP, "slow-consumers", "worker-a")
+def group_slow_consumer(s):
+    s.create(3)
+    s.member("worker-a", work_ms=100)
+    s.await_members(1)
+    s.feed(25)
+
+
+@incident(OF_GROUP, "hot-key", "merchant-7", also=("slow-consumers",))
+def group_hot_key(s):
+    s.create(2)
+    s.member("worker-a", work_ms=100)
+    s.member("worker-b", work_ms=100)
+    s.await_members(2)
+    s.feed(25, key=mostly_one_key)
+
+
+@incident(OF_GROUP, "idle-members", "1 of 2 members", also=("slow-consumers",))
+def group_idle_member(s):
+    s.create()
+    s.member("worker-a", work_ms=200)
+    s.member("worker-b", work_ms=200)
+    s.await_members(2)
+    s.feed(15)
+
+
+@incident(OF_GROUP, "mixed-subscriptions", "refunds", is_info=True, is_short=True)
+def group_mixed_subscriptions(s):
+    s.create(2)
+    s.create(topic="refunds")
+    s.member("worker-a", "payments,refunds")
+    s.member("worker-b")
+
+
+@incident(OF_GROUP, "blocking-transaction", "importer", needs="Describe on that transactional id")
+def group_open_transaction(s):
+    s.create()
+    s.write(10)
+    s.importer = transactional_producer(s)
+    s.importer.begin_transaction()
+    s.write(1, s.importer, timestamp=ago(8 * MINUTE_MS))
+    s.feed(4)
+    s.member("worker-a")
+
+
+@incident(OF_GROUP, "consumer-quota", "worker-a", needs="DescribeConfigs on the cluster",
+          also=("slow-consumers",))
+def group_quota(s):
+    s.create()
+    set_quota(s, "worker-a", 20_000)
+    s.member("worker-a", max_partition_fetch_bytes=30_000)
+    s.await_members(1)
+    s.feed(10, value="x" * 8000)
+
+
+@incident(OF_GROUP, "unread-expiring", "payments-0", needs="DescribeConfigs on")
+def group_lag_near_retention(s):
+    s.create(retention_ms=2 * DAY_MS)
+    s.write(20_000, timestamp=lambda i: ago(2 * DAY_MS - 20 * MINUTE_MS - 10 * i))
+    s.member("worker-a", work_ms=1000)
+    s.await_committed(1)
+
+
+@incident(OF_GROUP, "offsets-expiring", "offsets.retention.minutes=90", is_short=True,
+          needs="DescribeConfigs on the cluster")
+def group_offsets_expiring(s):
+    s.start(offsets_retention_minutes=90)
+    s.create()
+    s.write(10)
+    member = s.member("worker-a")
+    s.await_committed(10)
+    member.stop()
+
+
+@healthy(OF_GROUP)
+def group_assigns_itself(s):
+    s.create(2)
+    s.feed(10)
+    s.member("worker-a", assigns=2)
+    for _ in range(3):
+        s.await_committed(s.committed() + 1)
+    return lambda: s.committed() > 400
+
+
+@healthy(OF_GROUP)
+def group_commits_rarely(s):
+    s.create()
+    s.feed(10)
+    s.member("worker-a", auto_commit_interval_ms=70_000)
+    s.await_members(1)
+    return lambda: s.committed() > 1200
+
+
+@healthy(OF_GROUP)
+def group_catches_up(s):
+    s.create(3)
+    s.write(4500, timestamp=ago(5 * HOUR_MS))
+    s.feed(5)
+    s.member("worker-a", work_ms=15)
+    s.await_members(1)
+    return lambda: s.committed() > 4500
+
+
+@healthy(OF_GROUP, is_short=True)
+def group_stopped_before_a_marker(s):
+    s.create()
+    importer = transactional_producer(s)
+    importer.begin_transaction()
+    s.write(5, importer, timestamp=ago(5 * HOUR_MS))
+    importer.commit_transaction(120)
+    member = s.member("worker-a")
+    s.await_committed(5)
+    member.stop()
+    return lambda: True
+
+
+@healthy(OF_GROUP)
+def group_behind_short_transactions(s):
+    def next_transaction(i):
+        if i > 0:
+            importer.commit_transaction(120)
+        importer.begin_transaction()
+        s.write(20, importer)
+
+    s.create()
+    importer = transactional_producer(s)
+    s.repeat(4, next_transaction)
+    s.member("worker-a")
+    s.await_members(1)
+    return lambda: s.committed() > 250
+
+
+@healthy(OF_GROUP)
+def group_keeps_up_with_skew_quota_and_standby(s):
+    s.create(2)
+    set_quota(s, "worker-a", 1_000_000)
+    for name in "abc":
+        s.member(f"worker-{name}")
+    s.await_members(3)
+    s.feed(10, key=mostly_one_key)
+    return lambda: s.committed() > 400
+
+
+@healthy(OF_GROUP + OF_TOPIC, is_long=True)
+def rolling_restarts(s):
+    """Ten minutes in which the instances restart in turn, under their old names."""
+    def restart(i):
+        members[i % 3].stop()
+        members[i % 3] = s.member(f"worker-{i % 3}")
+
+    s.create(6)
+    members = [s.member(f"worker-{i}") for i in range(3)]
+    s.await_members(3)
+    s.feed(20, key=lambda i: f"shopper-{i % 500}")
+    s.repeat(25, restart)
+    end = time.monotonic() + 600
+    return lambda: time.monotonic() > end
