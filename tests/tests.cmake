@@ -25,7 +25,7 @@ function(kavka_tests pattern)
 endfunction()
 
 foreach(folder base wire client cluster output schema generator selector pattern range spec
-	monitor transfer lab http json object tiered)
+	monitor diagnosis transfer lab http json object tiered)
 	kavka_tests(tests/unit/lib/${folder}/test_*.c kavka_${folder})
 endforeach()
 kavka_tests(tests/unit/lib/format/test_*.c kavka_selector kavka_pattern)
@@ -39,7 +39,7 @@ foreach(folder tls auth net)
 endforeach()
 target_link_options(unit_lib_net_test_dial PRIVATE LINKER:--wrap=uv_getaddrinfo)
 foreach(folder config metrics shard log metadata security replica coordinator raft controller
-	control_plane txn remote share group request api exporter zookeeper server)
+	control_plane txn remote share group request clients api exporter zookeeper server)
 	kavka_tests(tests/unit/broker/${folder}/test_*.c kavka_broker_${folder})
 endforeach()
 kavka_tests(tests/unit/cmd/test_*.c kavka_commands)

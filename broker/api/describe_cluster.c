@@ -1,5 +1,6 @@
 /* DescribeCluster and ApiVersions: what this broker and its cluster are. */
 #include "api/describe.h"
+#include "api/describe_activity.h"
 #include "api/handlers.h"
 #include "config/config.h"
 #include "control_plane/control.h"
@@ -120,6 +121,11 @@ void handle_describe_cluster(struct request *r)
 			describe_controllers(r);
 	}
 	if (response->error_code || r->listener_type == LISTENER_CONTROLLER) {
+		request_done(r);
+		return;
+	}
+	if (request->activity_tables) {
+		describe_activity(r);
 		request_done(r);
 		return;
 	}

@@ -34,7 +34,7 @@ struct sasl_session {
 	struct sasl_secrets secrets;
 	const struct image *image; /* set while a token is evaluated */
 	int64_t wall_ms;           /* likewise */
-	char *principal;
+	char *principal, *claimed_principal;
 	bool is_by_token, is_provisional;
 	struct token_credential token; /* of the delegation token being authenticated */
 	int64_t login_began_ms;        /* start of the last re-authentication; 0: none */
@@ -43,13 +43,21 @@ struct sasl_session {
 
 /* ---- Users ----------------------------------------------------------------------------------- */
 
+static void session_claim(struct sasl_session *s, struct str existing_user)
+{
+	free(s->claimed_principal);
+	s->claimed_principal = xasprintf("User:%.*s", STR(existing_user));
+}
+
 static const char *session_password(void *ctx, struct str user)
 {
-	const struct sasl_session *s = ctx;
+	struct sasl_session *s = ctx;
 	char *name = xasprintf("user_%.*s", STR(user));
 	const char *password = jaas_option(&s->mechanism->jaas, str_of(name));
 
 	free(name);
+	if (password)
+		session_claim(s, user);
 	return password;
 }
 
@@ -86,6 +94,7 @@ static bool session_scram(void *ctx, const char *mechanism, struct str user, boo
 	known = image_scram(s->image, number, user);
 	if (!known)
 		return false;
+	session_claim(s, user);
 	*out = (struct scram_credential){
 		.iterations = known->iterations,
 		.salt = known->salt,
@@ -143,12 +152,18 @@ void sasl_session_free(struct sasl_session *s)
 		return;
 	sasl_server_free(s->server);
 	free(s->principal);
+	free(s->claimed_principal);
 	free(s);
 }
 
 const char *sasl_session_principal(const struct sasl_session *s)
 {
 	return s->principal;
+}
+
+const char *sasl_session_claimed_principal(const struct sasl_session *s)
+{
+	return s->claimed_principal;
 }
 
 bool sasl_session_is_by_token(const struct sasl_session *s)

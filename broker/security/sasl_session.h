@@ -33,6 +33,9 @@ void sasl_session_free(struct sasl_session *s); /* NULL is fine */
 
 /* "User:alice", valid as long as the session; NULL before authentication. */
 const char *sasl_session_principal(const struct sasl_session *s);
+/* The principal that a PLAIN or SCRAM login has named, even if it failed. NULL unless that user
+ * exists, since people type passwords in its place. */
+const char *sasl_session_claimed_principal(const struct sasl_session *s);
 /* Whether the client authenticated with a delegation token. */
 bool sasl_session_is_by_token(const struct sasl_session *s);
 /* Whether the mechanism expects another token from the client. */

@@ -1,5 +1,6 @@
 #include "server/conn_count.h"
 
+#include "base/clock.h"
 #include "server/server_int.h"
 #include "wire/codec.h"
 
@@ -18,13 +19,14 @@ struct listener_metrics *conn_metrics(const struct server_conn *sc)
 	return &sc->shard->shard.metrics->listeners[listener];
 }
 
-void conn_count_closed(const struct server_conn *sc)
+void conn_count_closed(struct server_conn *sc)
 {
 	struct listener_metrics *m = conn_metrics(sc);
 
 	m->closed++;
 	m->bytes_in += sc->conn.bytes_in;
 	m->bytes_out += sc->conn.bytes_out;
+	client_conn_close(sc->shard->shard.clients, &sc->client, clock_mono_ms());
 }
 
 void conn_count_login(const struct server_conn *sc, const struct request *r)
@@ -60,24 +62,31 @@ bool request_is_sampled(const struct request *r)
 	return metrics_of(r)->times[TIME_TOTAL].count % SAMPLE_EACH == 0;
 }
 
+struct error_count {
+	struct request_metrics *metrics;
+	bool has_errors;
+};
+
 static bool count_error(void *ctx, int16_t error)
 {
-	struct request_metrics *m = ctx;
+	struct error_count *m = ctx;
 
-	if (error != KERR_NONE && error >= -1 && error < METRICS_ERROR_COUNT - 1)
-		m->errors[error + 1]++;
+	if (error != KERR_NONE && error >= -1 && error < METRICS_ERROR_COUNT - 1) {
+		m->metrics->errors[error + 1]++;
+		m->has_errors = true;
+	}
 	return false;
 }
 
 /* Produce and Fetch are frequent, so they bypass the generic message_any_error(). */
-static void count_produce_errors(struct request_metrics *m, const struct produce_response *r)
+static void count_produce_errors(struct error_count *m, const struct produce_response *r)
 {
 	for (int32_t i = 0; i < r->responses_count; i++)
 		for (int32_t j = 0; j < r->responses[i].partition_responses_count; j++)
 			count_error(m, r->responses[i].partition_responses[j].error_code);
 }
 
-static void count_fetch_errors(struct request_metrics *m, const struct fetch_response *r)
+static void count_fetch_errors(struct error_count *m, const struct fetch_response *r)
 {
 	count_error(m, r->error_code);
 	for (int32_t i = 0; i < r->responses_count; i++)
@@ -85,7 +94,7 @@ static void count_fetch_errors(struct request_metrics *m, const struct fetch_res
 			count_error(m, r->responses[i].partitions[j].error_code);
 }
 
-static void count_errors(struct request_metrics *m, const struct request *r)
+static void count_errors(struct error_count *m, const struct request *r)
 {
 	if (r->api->key == API_PRODUCE)
 		count_produce_errors(m, r->response);
@@ -95,18 +104,20 @@ static void count_errors(struct request_metrics *m, const struct request *r)
 		message_any_error(r->api->response, r->response, count_error, m);
 }
 
-void request_count(const struct request *r, int64_t now_us)
+bool request_count(const struct request *r, int64_t now_us)
 {
 	struct request_metrics *m = metrics_of(r);
 	int64_t total_us = now_us - r->received_us;
+	struct error_count errors = {.metrics = m};
 
 	histogram_add(&m->times[TIME_TOTAL], total_us);
-	count_errors(m, r);
+	count_errors(&errors, r);
 	if (!r->is_timed)
-		return;
+		return errors.has_errors;
 	histogram_add(&m->times[TIME_QUEUE], r->times.queue_us);
 	histogram_add(&m->times[TIME_LOCAL], r->times.work_us);
 	histogram_add(&m->times[TIME_REMOTE], total_us - r->times.queue_us - r->times.work_us);
+	return errors.has_errors;
 }
 
 void request_count_sent(const struct request *r, int64_t ready_us, int64_t left_us, int64_t sent_us)

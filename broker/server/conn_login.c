@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "server/conn_activity.h"
 #include "server/conn_count.h"
 #include "server/conn_memory.h"
 #include "server/server_int.h"
@@ -75,6 +76,7 @@ void server_conn_connected(struct conn *c)
 		say_warn("closing the connection of %s to %s: no rule of "
 			 "ssl.principal.mapping.rules matches '%s'",
 			 sc->client_host, sc->listener->name, subject);
+		conn_activity_failed_login(sc, STR_NULL, "no mapping rule matches the certificate");
 		server_conn_close(sc);
 	}
 	free(subject);

@@ -7,6 +7,7 @@
  * benefit from two threads. */
 #include "server/server_int.h"
 
+#include "base/clock.h"
 #include "base/say.h"
 #include "server/conn_count.h"
 #include "server/conn_memory.h"
@@ -49,6 +50,7 @@ static void conn_moved(struct task *task, struct shard *on)
 
 	sc->shard = s;
 	sc->move.to = NULL;
+	client_conn_join(on->clients, &sc->client, clock_mono_ms());
 	if (conn_join(&sc->conn, &s->loop, &err) < 0) {
 		say_warn("connection of %s lost: %s", sc->client_host, err_message(&err));
 		conn_memory_unreserve(sc);
@@ -78,6 +80,7 @@ void conn_move_now(struct server_conn *sc)
 	list_remove(&sc->answering);
 	list_remove(&sc->link);
 	sc->shard->shard.conn_count--;
+	client_conn_leave(sc->shard->shard.clients, &sc->client, clock_mono_ms());
 	conn_leave(&sc->conn);
 	sc->move.task.run = conn_moved;
 	shard_post(&to->shard, &sc->move.task);

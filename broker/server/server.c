@@ -5,6 +5,7 @@
 #include "base/file_limit.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "clients/login_table.h"
 #include "config/config_translated.h"
 #include "control_plane/alter_isr.h"
 #include "control_plane/assign_dirs.h"
@@ -309,6 +310,9 @@ static void shard_open(struct server_shard *s, struct server *server)
 
 	s->shard.config = config_ref(server->config);
 	s->shard.metrics = metrics_new();
+	s->shard.clients =
+		client_table_new(CLIENT_DISCONNECTED_MAX / options.set_count, clock_mono_ms());
+	s->shard.failed_logins = login_table_new(clock_mono_ms());
 	s->shard.image = image_empty();
 	s->shard.history = history_new();
 	s->shard.replicas = replica_set_new(&options);
@@ -543,6 +547,8 @@ static void server_fini(struct server *server)
 		history_free(server->shards[i].shard.history);
 		config_unref(server->shards[i].shard.config);
 		metrics_free(server->shards[i].shard.metrics);
+		client_table_free(server->shards[i].shard.clients);
+		login_table_free(server->shards[i].shard.failed_logins);
 		shard_fini(&server->shards[i]);
 	}
 	listener_set_fini(&server->listener_set);

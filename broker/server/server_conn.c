@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "server/conn_activity.h"
 #include "server/conn_count.h"
 #include "server/conn_memory.h"
 #include "server/server_int.h"
@@ -62,6 +63,8 @@ static void server_conn_closed(struct conn *c, int rc, const struct err *err)
 	struct server_conn *sc = c->owner;
 
 	conn_metrics(sc)->failed_logins += rc == E_AUTH;
+	if (rc == E_AUTH)
+		conn_activity_failed_login(sc, STR_NULL, "the TLS handshake failed");
 	if (rc == E_TOO_LARGE || rc == E_MALFORMED || rc == E_AUTH)
 		say_warn("closing the connection of %s to %s: %s", sc->client_host,
 			 sc->listener->name, err_message(err));
@@ -167,6 +170,7 @@ void server_conn_accept(struct server_shard *s, const struct listener_ctx *liste
 	sc->listener = listener;
 	sc->tls = tls;
 	sc->admission = admission;
+	sc->client.opened_ms = clock_mono_ms();
 	arena_init(&sc->arena);
 	sc->conn.owner = sc;
 	sc->conn.frame_bytes_max = conn_memory_frame_bytes_max(s);

@@ -4,6 +4,7 @@
 #define KAVKA_BROKER_SERVER_SERVER_CONN_H
 
 #include "base/budget.h"
+#include "clients/client_table.h"
 #include "net/conn.h"
 #include "request/request.h"
 #include "security/sasl_session.h"
@@ -73,6 +74,7 @@ struct server_conn {
 	char client_host[CONN_ADDR_TEXT_MAX + 1]; /* "/127.0.0.1" */
 	/* What the client says it is; null: nothing. */
 	struct str software_name, software_version;
+	struct client_conn client;
 };
 
 /* Answers that are ready, and not sent or still on their way. */

@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "server/conn_activity.h"
 #include "server/conn_count.h"
 #include "server/conn_memory.h"
 #include "server/server_int.h"
@@ -69,11 +70,12 @@ static void server_conn_note_software(struct server_conn *sc, const struct reque
 static void request_finished(struct request *r)
 {
 	struct server_request *sr = request_impl(r);
+	bool has_errors;
 
 	audit_request(r);
 	sr->is_finished = true;
 	sr->ready_us = clock_mono_us();
-	request_count(r, sr->ready_us);
+	has_errors = request_count(r, sr->ready_us);
 	request_note_quotas(sr);
 	if (!sr->conn) {
 		request_free(sr);
@@ -85,6 +87,7 @@ static void request_finished(struct request *r)
 		server_conn_note_software(sr->conn, r);
 	if (!r->no_response)
 		request_encode_response(sr);
+	conn_activity_finished(sr, has_errors);
 	/* Its frame may pin a whole read buffer for as long as the response is unsent. */
 	if (r->api->key == API_PRODUCE && r->frame.buf && r->frame.len >= CONN_COPY_BYTES)
 		request_release_frame(r);
@@ -225,6 +228,7 @@ void server_conn_frame(struct conn *c, struct slice frame)
 	if (rc < 0) {
 		say_warn("closing the connection of %s to %s: %s", sc->client_host,
 			 sc->listener->name, err_message(&err));
+		conn_activity_rejected(sr);
 		request_free(sr);
 		server_conn_close(sc);
 		return;

@@ -2,10 +2,12 @@
  *
  * The request selects tables with ActivityTables. The response's Activity is then an encoded
  * `struct node_activity`; other brokers leave it empty. It requires DESCRIBE and DESCRIBE_CONFIGS
- * on the cluster, and omits the resources that the caller may not describe. */
+ * on the cluster, and omits the resources that the caller may not describe.
+ * Such a response lists no brokers, and its ControllerId is the responding broker. */
 #ifndef KAVKA_WIRE_ACTIVITY_H
 #define KAVKA_WIRE_ACTIVITY_H
 
+#include "base/arena.h"
 #include "wire/messages.h"
 
 #define ACTIVITY_VERSION 0
@@ -16,5 +18,13 @@ enum activity_table {
 	ACTIVITY_CHANGES = 1 << 2,
 	ACTIVITY_REBALANCES = 1 << 3,
 };
+
+/* Convert between an event's Kind and its identifier in wire/history.h. Unknown: "other". */
+int16_t activity_kind_of(const char *name);
+const char *activity_kind_name(int16_t kind);
+
+/* The rows of all parts, which it borrows, with the coverage that they have in common. */
+struct node_activity activity_concat(const struct node_activity *parts, size_t count,
+				     struct arena *arena);
 
 #endif

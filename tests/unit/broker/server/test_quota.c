@@ -63,6 +63,7 @@ static int setup(void **state)
 		return -1;
 	shard.shard.config = config_ref(server.config);
 	shard.shard.metrics = metrics_new();
+	shard.shard.clients = client_table_new(CLIENT_DISCONNECTED_MAX, 0);
 	shard.shard.image = image_with_quota();
 	return 0;
 }
@@ -74,6 +75,7 @@ static int teardown(void **state)
 	shard_join(&shard);
 	config_unref(shard.shard.config);
 	metrics_free(shard.shard.metrics);
+	client_table_free(shard.shard.clients);
 	image_unref(shard.shard.image);
 	shard_fini(&shard);
 	quotas_free(server.broker.quotas);

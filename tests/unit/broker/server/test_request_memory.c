@@ -49,6 +49,7 @@ static int setup(void **state UNUSED)
 		return -1;
 	shard.shard.config = server.config;
 	shard.shard.metrics = metrics_new();
+	shard.shard.clients = client_table_new(CLIENT_DISCONNECTED_MAX, 0);
 	shard.shard.image = image_empty();
 	return 0;
 }
@@ -63,6 +64,7 @@ static int teardown(void **state UNUSED)
 	shard_join(&shard);
 	fetch_sessions_free(shard.shard.fetch_sessions);
 	metrics_free(shard.shard.metrics);
+	client_table_free(shard.shard.clients);
 	image_unref(shard.shard.image);
 	shard_fini(&shard);
 	config_unref(server.config);

@@ -1,0 +1,292 @@
+#include "server/conn_activity.h"
+
+#include "base/clock.h"
+#include "clients/login_table.h"
+#include "request/coordinator_request.h"
+#include "wire/acl.h"
+#include "wire/codec.h"
+
+#define FRAME_PREFIX_BYTES 4
+
+static struct node_activity_sender sender_of(const struct server_conn *sc, const char *principal,
+					     struct str client_id)
+{
+	return (struct node_activity_sender){
+		.principal = str_of(principal),
+		.host = str_of(sc->client_host + strlen("/")),
+		.client_id = client_id,
+	};
+}
+
+/* ---- Logins --------------------------------------------------------------------------------- */
+
+void conn_activity_failed_login(const struct server_conn *sc, struct str client_id,
+				const char *reason)
+{
+	const char *principal = sc->sasl ? sasl_session_claimed_principal(sc->sasl) : NULL;
+	const struct node_activity_sender sender = sender_of(sc, principal, client_id);
+
+	login_table_add(sc->shard->shard.failed_logins, &sender, sc->listener->name, reason,
+			clock_mono_ms());
+}
+
+static void note_sasl_error(const struct server_request *sr)
+{
+	const struct request *r = &sr->r;
+	const char *reason = "unexpected SASL request";
+
+	if (!r->sasl)
+		reason = "the listener has no SASL";
+	else if (message_has_error(r->api->response, r->response, KERR_SASL_AUTHENTICATION_FAILED))
+		reason = "invalid credentials";
+	else if (message_has_error(r->api->response, r->response, KERR_UNSUPPORTED_SASL_MECHANISM))
+		reason = "the SASL mechanism is not enabled";
+	conn_activity_failed_login(sr->conn, r->client_id, reason);
+}
+
+/* ---- Topics and errors ---------------------------------------------------------------------- */
+
+/* Steps of a protocol, which every healthy client receives. */
+static bool error_is_routine(int16_t code)
+{
+	switch (code) {
+	case KERR_NONE:
+	case KERR_LEADER_NOT_AVAILABLE:
+	case KERR_NOT_LEADER_OR_FOLLOWER:
+	case KERR_FENCED_LEADER_EPOCH:
+	case KERR_UNKNOWN_LEADER_EPOCH:
+	case KERR_COORDINATOR_LOAD_IN_PROGRESS:
+	case KERR_COORDINATOR_NOT_AVAILABLE:
+	case KERR_NOT_COORDINATOR:
+	case KERR_GROUP_ID_NOT_FOUND:
+	case KERR_MEMBER_ID_REQUIRED:
+	case KERR_REBALANCE_IN_PROGRESS:
+	case KERR_CONCURRENT_TRANSACTIONS: return true;
+	default: return false;
+	}
+}
+
+static void note_error(const struct server_request *sr, int16_t code, enum acl_resource type,
+		       struct str name)
+{
+	if (!error_is_routine(code))
+		client_conn_add_error(&sr->conn->client, code,
+				      (struct node_activity_resource){(int8_t)type, name});
+}
+
+/* Depending on its version, a response has the id of a topic or its name. */
+static void note_topic(const struct server_request *sr, struct uuid id, struct str name,
+		       enum topic_access access)
+{
+	if (uuid_is_zero(id)) {
+		const struct image_topic *topic = image_topic_by_name(sr->r.shard->image, name);
+
+		if (!topic)
+			return;
+		id = topic->id;
+	}
+	client_conn_add_topic(&sr->conn->client, id, access);
+}
+
+static void note_topic_error(const struct server_request *sr, struct uuid id, struct str name,
+			     int16_t code)
+{
+	const struct image_topic *topic = image_topic_by_id(sr->r.shard->image, id);
+
+	note_error(sr, code, ACL_TOPIC, topic ? topic->name : name);
+}
+
+static void note_produce(const struct server_request *sr)
+{
+	const struct produce_response *response = sr->r.response;
+
+	for (int32_t i = 0; i < response->responses_count; i++) {
+		const struct produce_response_topic_produce_response *t = &response->responses[i];
+		bool is_written = false;
+
+		for (int32_t j = 0; j < t->partition_responses_count; j++) {
+			int16_t code = t->partition_responses[j].error_code;
+
+			if (code == KERR_NONE)
+				is_written = true;
+			else
+				note_error(sr, code, ACL_TOPIC, t->name);
+		}
+		if (is_written)
+			note_topic(sr, t->topic_id, t->name, TOPIC_ACCESS_WRITE);
+	}
+}
+
+static void note_fetch(const struct server_request *sr)
+{
+	const struct fetch_response *response = sr->r.response;
+
+	for (int32_t i = 0; i < response->responses_count; i++) {
+		const struct fetch_response_fetchable_topic_response *t = &response->responses[i];
+		bool is_read = false;
+
+		for (int32_t j = 0; j < t->partitions_count; j++) {
+			int16_t code = t->partitions[j].error_code;
+
+			if (code == KERR_NONE)
+				is_read = true;
+			else
+				note_topic_error(sr, t->topic_id, t->topic, code);
+		}
+		if (is_read)
+			note_topic(sr, t->topic_id, t->topic, TOPIC_ACCESS_READ);
+	}
+}
+
+static void note_share_fetch(const struct server_request *sr)
+{
+	const struct share_fetch_request *request = sr->r.body;
+	const struct share_fetch_response *response = sr->r.response;
+
+	note_error(sr, response->error_code, ACL_GROUP, request->group_id);
+	for (int32_t i = 0; i < response->responses_count; i++) {
+		struct uuid id = response->responses[i].topic_id;
+
+		for (int32_t j = 0; j < response->responses[i].partitions_count; j++) {
+			int16_t code = response->responses[i].partitions[j].error_code;
+
+			if (code == KERR_NONE)
+				client_conn_add_topic(&sr->conn->client, id, TOPIC_ACCESS_READ);
+			else
+				note_topic_error(sr, id, STR_NULL, code);
+		}
+	}
+}
+
+static void note_metadata_errors(const struct server_request *sr)
+{
+	const struct metadata_response *response = sr->r.response;
+
+	for (int32_t i = 0; i < response->topics_count; i++)
+		note_error(sr, response->topics[i].error_code, ACL_TOPIC, response->topics[i].name);
+}
+
+static void note_coordinator_errors(const struct server_request *sr)
+{
+	const struct find_coordinator_request *request = sr->r.body;
+	const struct find_coordinator_response *response = sr->r.response;
+	enum acl_resource type = ACL_GROUP;
+
+	if (request->key_type == COORDINATOR_TRANSACTION)
+		type = ACL_TRANSACTIONAL_ID;
+	else if (request->key_type != COORDINATOR_GROUP)
+		return;
+	note_error(sr, response->error_code, type, request->key);
+	for (int32_t i = 0; i < response->coordinators_count; i++)
+		note_error(sr, response->coordinators[i].error_code, type,
+			   response->coordinators[i].key);
+}
+
+/* The errors of other APIs are attributed to the request's group or transactional id, if any. */
+struct other_request {
+	const struct server_request *sr;
+	const struct str *group, *transactional_id;
+};
+
+static bool note_other_error(void *ctx, int16_t code)
+{
+	const struct other_request *o = ctx;
+
+	if (o->transactional_id && code != KERR_GROUP_AUTHORIZATION_FAILED)
+		note_error(o->sr, code, ACL_TRANSACTIONAL_ID, *o->transactional_id);
+	else
+		note_error(o->sr, code, ACL_GROUP, o->group ? *o->group : STR_NULL);
+	return false;
+}
+
+static void note_errors(const struct server_request *sr)
+{
+	const struct request *r = &sr->r;
+
+	if (r->api->key == API_METADATA) {
+		note_metadata_errors(sr);
+	} else if (r->api->key == API_FIND_COORDINATOR) {
+		note_coordinator_errors(sr);
+	} else {
+		struct other_request other = {.sr = sr};
+
+		/* The names point into the frame, which a handler may have released. */
+		if (r->frame.data) {
+			other.group = message_field(r->api->request, r->body, "GroupId");
+			other.transactional_id =
+				message_field(r->api->request, r->body, "TransactionalId");
+		}
+		message_any_error(r->api->response, r->response, note_other_error, &other);
+	}
+}
+
+/* ---- Requests ------------------------------------------------------------------------------- */
+
+static void note_request(const struct server_request *sr, int64_t now_ms)
+{
+	const struct request *r = &sr->r;
+	struct server_conn *sc = sr->conn;
+	struct client_request request = {
+		.now_ms = now_ms,
+		.bytes_in = FRAME_PREFIX_BYTES + (int64_t)r->frame.len,
+		.throttle_ms = sr->throttle_ms,
+		.api_key = r->api->key,
+		.api_version = r->version,
+	};
+
+	/* The length prefix includes the records that are sent from files. */
+	if (sr->is_finished && !r->no_response)
+		request.bytes_out = FRAME_PREFIX_BYTES + (int64_t)be32(sr->out.data);
+	if (!client_conn_has_id(&sc->client, r->client_id)) {
+		const struct node_activity_sender sender =
+			sender_of(sc, r->principal, r->client_id);
+
+		client_conn_attach(r->shard->clients, &sc->client, &sender, sc->software_name,
+				   sc->software_version, now_ms);
+	}
+	client_conn_count(&sc->client, &request);
+}
+
+void conn_activity_finished(const struct server_request *sr, bool has_errors)
+{
+	const struct request *r = &sr->r;
+	enum conn_peer peer = sr->conn->peer;
+
+	if (r->api->key == API_SASL_HANDSHAKE || r->api->key == API_SASL_AUTHENTICATE) {
+		if (has_errors)
+			note_sasl_error(sr);
+		return;
+	}
+	if (!r->body || r->listener_type == LISTENER_CONTROLLER)
+		return;
+	/* The first request may finish before the connection is classified. */
+	if (peer == CONN_PEER_UNKNOWN)
+		peer = conn_peer_of(r);
+	if (peer != CONN_PEER_CLIENT)
+		return;
+	note_request(sr, sr->ready_us / 1000);
+	if (r->api->key == API_PRODUCE)
+		note_produce(sr);
+	else if (r->api->key == API_FETCH)
+		note_fetch(sr);
+	else if (r->api->key == API_SHARE_FETCH)
+		note_share_fetch(sr);
+	else if (has_errors)
+		note_errors(sr);
+}
+
+void conn_activity_rejected(const struct server_request *sr)
+{
+	const struct request *r = &sr->r;
+	struct server_conn *sc = sr->conn;
+
+	if (str_is_null(r->client_id))
+		return; /* it has no valid header */
+	if (sc->sasl && !sc->principal) {
+		conn_activity_failed_login(sc, r->client_id, "the listener requires SASL");
+	} else if (r->listener_type == LISTENER_BROKER && !api_has_version(r->api, r->version)) {
+		note_request(sr, r->received_us / 1000);
+		client_conn_add_error(&sc->client, KERR_UNSUPPORTED_VERSION,
+				      (struct node_activity_resource){0});
+	}
+}

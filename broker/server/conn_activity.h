@@ -1,0 +1,15 @@
+/* Records what a connection does in its shard's tables of clients and failed logins. */
+#ifndef KAVKA_BROKER_SERVER_CONN_ACTIVITY_H
+#define KAVKA_BROKER_SERVER_CONN_ACTIVITY_H
+
+#include "server/server_request.h"
+
+/* A request has its encoded response. `has_errors`: that contains an error code. */
+void conn_activity_finished(const struct server_request *sr, bool has_errors);
+/* A request closes its connection without having been handled. */
+void conn_activity_rejected(const struct server_request *sr);
+/* `reason` is a literal: no text from an unauthenticated peer is kept, except its client id. */
+void conn_activity_failed_login(const struct server_conn *sc, struct str client_id,
+				const char *reason);
+
+#endif

@@ -1,0 +1,198 @@
+/* The tables of clients and failed logins stay bounded, and report what they dropped. */
+#include "unit/support.h"
+
+#include "clients/client_table.h"
+#include "clients/login_table.h"
+#include "metadata/image.h"
+#include "wire/acl.h"
+#include "wire/errors.h"
+
+#include <stdio.h>
+#include <sys/resource.h>
+
+static struct arena arena;
+static struct client_table *table;
+
+static int setup(void **state UNUSED)
+{
+	arena_init(&arena);
+	table = client_table_new(CLIENT_DISCONNECTED_MAX, 0);
+	return 0;
+}
+
+static int teardown(void **state UNUSED)
+{
+	client_table_free(table);
+	arena_fini(&arena);
+	return 0;
+}
+
+static struct node_activity_sender sender(const char *client_id)
+{
+	return (struct node_activity_sender){STR_LIT("User:a"), STR_LIT("10.0.0.7"),
+					     str_of(client_id)};
+}
+
+static void request(struct client_conn *c, const char *client_id, int16_t api_key, int64_t now_ms)
+{
+	const struct node_activity_sender from = sender(client_id);
+
+	if (!client_conn_has_id(c, from.client_id))
+		client_conn_attach(table, c, &from, STR_LIT("lib"), STR_LIT("1.0"), now_ms);
+	client_conn_count(c, &(struct client_request){.now_ms = now_ms, .api_key = api_key});
+}
+
+static struct node_activity describe(const struct client_table *t, int64_t now_ms)
+{
+	const struct image *image = image_empty();
+	struct node_activity a = {0};
+
+	client_table_describe(t, image, now_ms, &arena, &a);
+	image_unref(image);
+	return a;
+}
+
+static long peak_kib(void)
+{
+	struct rusage usage;
+
+	assert_int_equal(getrusage(RUSAGE_SELF, &usage), 0);
+	return usage.ru_maxrss;
+}
+
+static void test_a_million_client_ids_stay_within_the_bound(void **state UNUSED)
+{
+	/* The slack is for sanitizers, and less than the smallest allocation for each id. */
+	enum { IDS = 1000000, SLACK_KIB = 12 * 1024 };
+	struct client_conn steady = {0}, flood = {0};
+	long full_kib = 0;
+	char id[32];
+
+	request(&steady, "steady", API_PRODUCE, 0);
+	for (int i = 0; i < IDS; i++) {
+		snprintf(id, sizeof(id), "id-%d", i);
+		request(&flood, id, API_METADATA, i);
+		if (i % 2 == 1)
+			client_conn_close(table, &flood, i);
+		if (i == 10 * CLIENT_DISCONNECTED_MAX)
+			full_kib = peak_kib();
+	}
+	assert_in_range(peak_kib() - full_kib, 0, SLACK_KIB);
+
+	struct node_activity a = describe(table, IDS);
+
+	assert_int_equal(a.clients_count, CLIENT_DISCONNECTED_MAX + 1);
+	assert_true(str_is(a.clients[0].sender.client_id, "steady"));
+	assert_int_equal(a.clients_coverage.dropped, IDS - CLIENT_DISCONNECTED_MAX);
+	assert_int_equal(a.clients_coverage.age_ms, CLIENT_DISCONNECTED_MAX + 1);
+}
+
+static void test_connections_share_a_row_that_outlives_them(void **state UNUSED)
+{
+	struct client_conn busy = {0}, abandoned = {.opened_ms = 100};
+
+	request(&abandoned, "app", API_PRODUCE, 100);
+	request(&abandoned, "app", API_METADATA, 900);
+	request(&busy, "app", API_PRODUCE, 900);
+
+	const struct node_activity_client *c = describe(table, 1000).clients;
+
+	assert_int_equal(c->connections, 2);
+	assert_int_equal(c->unused_connections, 1);
+	assert_int_equal(c->oldest_connection_ms, 1000);
+	assert_int_equal(c->newest_connection_ms, 900);
+	client_conn_close(table, &busy, 1000);
+	client_conn_close(table, &abandoned, 1000);
+	assert_int_equal(describe(table, 1000 + ROW_RETENTION_MS).clients->closed_connections, 2);
+	assert_int_equal(describe(table, 1001 + ROW_RETENTION_MS).clients_count, 0);
+}
+
+static void test_a_moved_connection_counts_once(void **state UNUSED)
+{
+	struct client_table *other = client_table_new(1, 0);
+	struct client_conn conn = {0};
+
+	request(&conn, "app", API_FETCH, 1);
+	client_conn_leave(table, &conn, 2);
+	client_conn_join(other, &conn, 2);
+
+	const struct node_activity_client *from = describe(table, 3).clients;
+	const struct node_activity_client *to = describe(other, 3).clients;
+
+	assert_int_equal(from->connections + from->closed_connections, 0);
+	assert_int_equal(to->connections, 1);
+	assert_int_equal(from->requests + to->requests, 1);
+	assert_true(str_is(to->software_name, "lib"));
+	client_table_free(other);
+}
+
+static void test_more_errors_than_slots_still_form_series(void **state UNUSED)
+{
+	struct client_conn conn = {0};
+
+	for (int round = 0; round < 3; round++) {
+		request(&conn, "app", API_FETCH, round);
+		for (const char *name = "aabcdef"; *name; name++)
+			client_conn_add_error(
+				&conn, KERR_TOPIC_AUTHORIZATION_FAILED,
+				(struct node_activity_resource){ACL_TOPIC, {name, 1}});
+	}
+
+	const struct node_activity_client *c = describe(table, 3).clients;
+
+	assert_int_equal(c->errors_count, CLIENT_ERRORS_MAX);
+	for (int i = 0; i < CLIENT_ERRORS_MAX; i++)
+		assert_int_equal(c->errors[i].series.count, 3);
+}
+
+static void test_long_ids_are_truncated_and_long_resources_omitted(void **state UNUSED)
+{
+	const char *name = arena_printf(&arena, "%01000d", 7);
+	struct client_conn conn = {0};
+
+	request(&conn, name, API_JOIN_GROUP, 1);
+	assert_true(client_conn_has_id(&conn, str_of(name)));
+	client_conn_add_error(&conn, KERR_GROUP_AUTHORIZATION_FAILED,
+			      (struct node_activity_resource){ACL_GROUP, str_of(name)});
+
+	const struct node_activity_client *c = describe(table, 1).clients;
+
+	assert_int_equal(c->sender.client_id.len, ROW_NAME_LEN_MAX);
+	assert_int_equal(c->errors->resource.name.len, 0);
+}
+
+static void test_a_repeating_login_outlasts_a_flood(void **state UNUSED)
+{
+	const struct node_activity_sender repeating = sender("app");
+	struct login_table *logins = login_table_new(0);
+	struct node_activity a = {0};
+
+	for (int i = 0; i < 1000; i++) {
+		const struct node_activity_sender other = sender(arena_printf(&arena, "%d", i));
+
+		if (i % 100 == 0)
+			login_table_add(logins, &repeating, "L", "why", i);
+		login_table_add(logins, &other, "L", "why", i);
+	}
+	login_table_describe(logins, 1000, &arena, &a);
+	assert_int_equal(a.failed_logins_count, LOGIN_ROWS_MAX);
+	assert_int_equal(a.failed_logins_coverage.dropped, 1001 - LOGIN_ROWS_MAX);
+	assert_int_equal(a.failed_logins->series.count, 10);
+	login_table_free(logins);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(test_a_million_client_ids_stay_within_the_bound),
+		TEST(test_connections_share_a_row_that_outlives_them),
+		TEST(test_a_moved_connection_counts_once),
+		TEST(test_more_errors_than_slots_still_form_series),
+		TEST(test_long_ids_are_truncated_and_long_resources_omitted),
+		TEST(test_a_repeating_login_outlasts_a_flood),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
