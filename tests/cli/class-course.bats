@@ -139,6 +139,12 @@ results()
 	[[ "$output" != *"must begin"* ]]
 }
 
+@test "course: a student cannot list the clients" {
+	run --separate-stderr as student01 clients
+	expect 4
+	out ""
+}
+
 @test "course: the printed settings connect" {
 	as student02 lab settings kcat >kcat.conf
 	as student02 lab settings java >java.properties

@@ -209,3 +209,19 @@ shows()
 	shows "Groups: unknown" "kavka topics: skipped .*--timeout 30000 reads them"
 	kavka lab resume 3
 }
+
+@test "clients: any broker shows the members of groups, and others than kavka's warn" {
+	is_listed()
+	{
+		"$KAVKA_BIN" clients -t "$T" 2>warning | grep -E "127.0.0.1 +reader .* $T "
+	}
+	"$KAVKA_BIN" topics create "$T" --wait
+	"$KAVKA_BIN" consumer "$T" --group "$T" --command-property client.id=reader 3>&- &
+	member=$!
+	wait_for 60 is_listed
+	if [ "$KAVKA_BROKER" = kavka ]; then
+		[ ! -s warning ]
+	else
+		grep -q "only the members of groups" warning
+	fi
+}

@@ -172,6 +172,7 @@ CASES = [
     Case("wait --json --once -g g-@ --caught-up", status=1),
     Case("doctor --json"),
     Case("doctor --json -t b-@ -g g-@"),
+    Case("clients --json -t b-@", varies="^out"),
     Case("top --json --once", never='"id":1,[^}]*"voter":false'),
     Case("top --once", never="no groups", varies="^out"),
     Case("web /api/live", is_sampled=True),

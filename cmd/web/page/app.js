@@ -2,6 +2,7 @@
 import { aclsView } from "./acls.js";
 import { brokersView } from "./brokers.js";
 import { classView } from "./class.js";
+import { clientsView } from "./clients.js";
 import { clusterView } from "./cluster.js";
 import { connectorsView } from "./connectors.js";
 import { el, setAttribute, setText } from "./dom.js";
@@ -22,6 +23,7 @@ const views = [
 	["brokers", "Brokers", brokersView],
 	["topics", "Topics", topicsView],
 	["groups", "Groups", groupsView],
+	["clients", "Clients", clientsView, "owner"],
 	["schemas", "Schemas", schemasView, "owner"],
 	["connectors", "Connectors", connectorsView, "owner"],
 	["acls", "ACLs", aclsView, "owner"],

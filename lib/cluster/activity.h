@@ -1,0 +1,43 @@
+/* The recent activity of a cluster: the tables of all its brokers (wire/activity.h), added up.
+ *
+ * Clients and failed logins are distinct, and sorted by sender. A client's topics are sorted. Its
+ * errors, and all events, are ordered from the most recent. Everything lives in the arena. */
+#ifndef KAVKA_CLUSTER_ACTIVITY_H
+#define KAVKA_CLUSTER_ACTIVITY_H
+
+#include "client/admin/admin_batch.h"
+#include "cluster/fact.h"
+#include "wire/activity.h"
+
+#define ACTIVITY_PERMISSIONS "Describe and DescribeConfigs on the cluster"
+
+struct activity_query {
+	unsigned tables;   /* enum activity_table */
+	struct str *names; /* if any: only the events and errors of these resources */
+	int32_t name_count;
+	const int32_t *broker_ids;
+	size_t broker_count;
+};
+
+struct cluster_activity {
+	struct node_activity all;
+	struct fact fact;
+	size_t known_count, unsupported_count; /* of the brokers */
+};
+
+/* Waits. A broker that fails, and an interruption, are recorded in the fact. */
+struct cluster_activity cluster_activity_read(struct admin_batch *batch,
+					      const struct activity_query *query,
+					      struct arena *arena);
+
+/* Adds up the rows of different shards and brokers, in place. */
+void activity_merge(struct node_activity *a, struct arena *arena);
+void activity_add_connections(struct node_activity_client *to,
+			      const struct node_activity_client *from);
+
+/* For qsort() and bsearch() of structs that begin with a sender. */
+int activity_sender_order(const void *a, const void *b);
+/* "topic orders", escaped; NULL if there is no resource. */
+const char *activity_resource_text(const struct node_activity_resource *r, struct arena *arena);
+
+#endif
