@@ -8,6 +8,7 @@
 #include "base/host_port.h"
 #include "base/mem.h"
 #include "client/admin/rights.h"
+#include "diagnosis/broker_facts.h"
 #include "output/print.h"
 
 #include <stdio.h>
@@ -181,6 +182,22 @@ static int doctor_client(struct doctor *d, struct err *err)
 	return rc < 0 ? rc : client_new(&d->client, d->config, &options, err);
 }
 
+static void doctor_activity(struct doctor *d)
+{
+	struct broker_facts *facts = arena_zalloc(&d->run->arena, sizeof(*facts));
+	int32_t *ids = arena_array(&d->run->arena, d->broker_count, sizeof(*ids));
+
+	facts->topic = str_of(d->args->topic);
+	facts->group = str_of(d->args->group);
+	facts->is_topic_missing = d->args->topic && !cluster_state_topic(&d->state, facts->topic);
+	facts->broker_ids = ids;
+	for (unsigned i = 0; i < d->broker_count; i++)
+		if (d->brokers[i].is_reachable)
+			ids[facts->broker_count++] = d->brokers[i].id;
+	broker_facts_read(facts, &d->inquiry);
+	d->facts.broker = facts;
+}
+
 static int doctor_check(struct doctor *d, struct err *err)
 {
 	int rc = doctor_security(d, err);
@@ -218,6 +235,7 @@ static int doctor_check(struct doctor *d, struct err *err)
 		doctor_topic(d, d->args->topic);
 	if (d->args->group)
 		doctor_group(d, d->args->group);
+	doctor_activity(d);
 	d->facts.now_ms = clock_wall_ms();
 	finding_causes(d);
 	return 0;

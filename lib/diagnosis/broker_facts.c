@@ -1,0 +1,48 @@
+#include "diagnosis/broker_facts.h"
+
+#include "diagnosis/inquiry.h"
+#include "monitor/figures.h"
+
+static void deletion_gap(struct inquiry *q, const struct node_activity_coverage *changes)
+{
+	char age[FIGURE_MAX];
+
+	figure_duration(age, changes->age_ms / 1000);
+	inquiry_gap(q, "a deletion of the topic",
+		    arena_printf(q->arena, "the brokers remember %s changes of the last %s",
+				 changes->dropped > 0 ? "only some" : "the", age));
+}
+
+void broker_facts_read(struct broker_facts *facts, struct inquiry *q)
+{
+	struct str names[2];
+	struct activity_query query = {
+		.tables = ACTIVITY_CLIENTS,
+		.names = names,
+		.broker_ids = facts->broker_ids,
+		.broker_count = facts->broker_count,
+	};
+
+	if (!broker_facts_have_target(facts))
+		query.tables |= ACTIVITY_FAILED_LOGINS;
+	if (!str_is_null(facts->topic)) {
+		query.tables |= ACTIVITY_CHANGES;
+		names[query.name_count++] = facts->topic;
+	}
+	if (!str_is_null(facts->group)) {
+		query.tables |= ACTIVITY_REBALANCES;
+		names[query.name_count++] = facts->group;
+	}
+	inquiry_begin(q);
+
+	struct cluster_activity read = cluster_activity_read(&q->reader.batch, &query, q->arena);
+
+	inquiry_end(q);
+	facts->activity = read.all;
+	/* On a cluster of other brokers, there is nothing to miss. */
+	if (fact_is_missing(&read.fact) && read.unsupported_count < facts->broker_count)
+		inquiry_failed(q, "the clients' activity", &read.fact.why, ACTIVITY_PERMISSIONS);
+	if (read.fact.status == FACT_KNOWN && facts->is_topic_missing &&
+	    read.all.changes_count == 0)
+		deletion_gap(q, &read.all.changes_coverage);
+}

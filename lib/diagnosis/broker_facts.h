@@ -1,0 +1,27 @@
+/* What only kavka's brokers know: their clients, failed logins, changes and rebalances. */
+#ifndef KAVKA_DIAGNOSIS_BROKER_FACTS_H
+#define KAVKA_DIAGNOSIS_BROKER_FACTS_H
+
+#include "cluster/activity.h"
+
+struct inquiry;
+
+struct broker_facts {
+	/* If either is not null, the rules report only what concerns it. */
+	struct str topic, group;
+	bool is_topic_missing;
+	const int32_t *broker_ids;
+	size_t broker_count;
+
+	struct node_activity activity; /* merged, as cluster/activity.h describes */
+};
+
+/* Reads `activity`; the caller has set the rest. Call it outside of inquiry_begin(). */
+void broker_facts_read(struct broker_facts *facts, struct inquiry *q);
+
+static inline bool broker_facts_have_target(const struct broker_facts *facts)
+{
+	return !str_is_null(facts->topic) || !str_is_null(facts->group);
+}
+
+#endif

@@ -1,0 +1,168 @@
+#!/usr/bin/env bats
+# kavka clients, and the brokers' tables behind it and doctor. views.bats covers other brokers.
+
+load common
+
+MODULE=org.apache.kafka.common.security.plain.PlainLoginModule
+
+setup_file()
+{
+	local port sasl controller
+
+	use_tools
+	[ "$KAVKA_BROKER" = kavka ] || return 0
+	read -r port sasl controller <<<"$(free_ports 3)"
+	export BROKER=127.0.0.1:$port SECURED=127.0.0.1:$sasl
+	# shellcheck disable=SC2154 # common.bash has it
+	"$support_dir/broker" start "$BATS_FILE_TMPDIR/broker" "$port" kavka.shards=3 \
+		"listeners=PLAINTEXT://$BROKER,APPS://$SECURED,CONTROLLER://127.0.0.1:$controller" \
+		listener.security.protocol.map=APPS:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT \
+		"controller.quorum.voters=1@127.0.0.1:$controller" sasl.enabled.mechanisms=PLAIN \
+		"listener.name.apps.plain.sasl.jaas.config=$MODULE required $(printf 'user_%s="pw" ' shop ops nobody half other);" \
+		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
+		super.users=User:ANONYMOUS group.initial.rebalance.delay.ms=0 >/dev/null
+}
+
+teardown_file()
+{
+	[ "$KAVKA_BROKER" != kavka ] || "$support_dir/broker" stop "$BATS_FILE_TMPDIR/broker"
+}
+
+setup()
+{
+	improvement
+	[ "$KAVKA_BROKER" = kavka ] || skip "of kavka's own broker"
+	fresh_name
+	kavka topics create "$T" --config max.message.bytes=5000 --wait
+}
+
+kavka()
+{
+	timeout 60 "$KAVKA_BIN" "$@" -b "$BROKER"
+}
+
+# as USER ARGUMENT...
+as()
+{
+	printf '%s\n' security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN "client.id=${ID:-app}" \
+		"sasl.jaas.config=$MODULE required username=\"$1\" password=\"${PASSWORD:-pw}\";" >login
+	timeout 60 "$KAVKA_BIN" "${@:2}" -b "$SECURED" --command-config login
+}
+
+# row CLIENT_ID CONDITION
+row()
+{
+	kavka clients --json | tee /dev/stderr |
+		jq -es --arg id "$1" --arg t "$T" "map(select(.clientId == \$id)) | length == 1 and (.[0] | $2)"
+}
+
+# tables USER [MASK]: the bytes of the broker's tables, before any filter of a command.
+tables()
+{
+	as "$1" api DescribeCluster "{\"ActivityTables\": ${2:-15}}" | jq -er '.Activity // .activity' | base64 -d
+}
+
+@test "clients: producers and consumers stay listed with their topics, traffic and errors" {
+	# So many requests move a connection to the shard of its partition.
+	seq 100 | put "$T" -X client.id=writer -X batch.num.messages=1
+	run ! put "$T" -X client.id=writer <<<"$(printf '%06000d' 0)"
+	got "$T" -X client.id=reader >/dev/null
+	kavka consumer "$T" --from-beginning --exit --command-property $'client.id=new\e[2J' >/dev/null
+	wait_for 20 row writer '.connections == 0'
+	row writer ".writes == [\$t] and .reads == [] and .bytesIn > 6000 and .requests > 100 and
+		.software == \"librdkafka\" and .host == \"127.0.0.1\" and
+		(.errors | map([.error, .resource, .count])) == [[\"MESSAGE_TOO_LARGE\", \$t, 1]]"
+	row reader ".reads == [\$t] and .writes == [] and .bytesOut > 6000 and .errors == []"
+
+	run --separate-stderr kavka clients -t "$T" --user ANONYMOUS
+	err ""
+	out_has "MESSAGE_TOO_LARGE on topic $T (1x"
+	out_has 'new\x1b[2J'
+	[ -z "$(kavka clients -t "$T" --user shop --json)" ]
+	[ -z "$(kavka clients -t unused --json)" ]
+	run kavka doctor -t "$T"
+	out_has "records from writer (User:ANONYMOUS at 127.0.0.1) were refused"
+}
+
+@test "clients: the delay of a quota is counted" {
+	throttled()
+	{
+		printf '%04000d\n' 0 | put "$T" -X client.id=greedy
+		row greedy '.throttledMs > 0'
+	}
+	kavka configs alter --client greedy --add-config producer_byte_rate=380
+	wait_for 20 throttled
+}
+
+@test "clients: a failed login names only a user that exists" {
+	ID=outdated PASSWORD=s3cret run ! as shop topics list
+	ID=confused run ! as s3cret topics list
+	row outdated '.principal == "User:shop" and .failedLogins[0].reason == "invalid credentials"'
+	row confused '.principal == null and .failedLogins[0].listener == "APPS"'
+	run -0 kavka clients --json
+	[[ $output != *s3cret* ]]
+}
+
+@test "clients: without both permissions on the cluster, the response is empty" {
+	kavka acls add --cluster --allow-principal User:half --operation Describe
+	kavka acls add --cluster --allow-principal User:other --operation DescribeConfigs
+	kavka acls add --topic "$T" --allow-principal 'User:*' --operation Describe
+	wait_for 20 as nobody offsets "$T"
+	for user in nobody half other; do
+		run --separate-stderr as "$user" clients
+		expect 4
+		out ""
+		err_has "Describe and DescribeConfigs on the cluster"
+		# CLUSTER_AUTHORIZATION_FAILED, and the lengths of four empty arrays.
+		[ "$(tables "$user" | tr -d '\0')" = $'\x1f\1\1\1\1' ]
+	done
+}
+
+@test "clients: the broker omits the resources that the caller may not describe" {
+	kavka acls add --cluster --allow-principal User:ops --operation Describe --operation DescribeConfigs
+	kavka topics create hidden-topic --wait
+	kavka configs set hidden-topic retention.ms=987654321
+	echo a | put hidden-topic
+	kavka consumer hidden-topic --group hidden-group --from-beginning --max-messages 1 \
+		--command-property client.id=member
+	run ! as shop topics describe hidden-denied
+	as shop api FindCoordinator '{"CoordinatorKeys": ["hidden-lookup"]}' || true
+	as shop api InitProducerId '{"TransactionalId": "hidden-txn"}' --broker 1 || true
+	tables ops >seen
+	grep -aq User:shop seen
+	run ! grep -a hidden seen
+
+	kavka acls add --topic hidden --group hidden --transactional-id hidden \
+		--resource-pattern-type prefixed --allow-principal User:ops --operation Describe
+	wait_for 20 as ops offsets hidden-topic
+	for entry in 1:topic 1:denied 1:lookup 1:txn 4:topic 8:group; do
+		tables ops "${entry%:*}" >seen
+		grep -aq "hidden-${entry#*:}" seen
+		run ! grep -a 987654321 seen
+	done
+}
+
+@test "doctor: names who deleted a topic, and why a group rebalanced" {
+	echo a | put "$T"
+	kavka consumer "$T" --group "$T" --from-beginning --max-messages 1 --command-property client.id=m
+	run kavka doctor -g "$T"
+	out_has "m at 127.0.0.1 left"
+	kavka topics delete "$T" --wait --command-property client.id=cleanup
+	run kavka doctor -t "$T"
+	out_has "cleanup (User:ANONYMOUS at 127.0.0.1) deleted the topic"
+	run kavka doctor -t never-created
+	out_has "the brokers remember the changes of the last"
+}
+
+@test "doctor: names a client that sends obsolete requests" {
+	local fd
+
+	for _ in 1 2 3; do
+		exec {fd}<>"/dev/tcp/${BROKER/://}"
+		printf '\0\0\0\15\0\0\0\1\0\0\0\1\0\3old' >&"$fd" # the header of Produce v1
+		cat <&"$fd"
+		exec {fd}>&-
+	done
+	run kavka doctor
+	out_has "old (User:ANONYMOUS at 127.0.0.1) is too old: it sent Produce version 1"
+}
