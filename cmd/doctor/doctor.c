@@ -28,6 +28,10 @@ static const struct opt doctor_opts[] = {
 	 .help = "Check that this topic can be produced to and consumed from."},
 	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'g', .old = "G",
 	 .complete = COMPLETE_GROUP, .help = "Check this consumer group."},
+	{"observe", OPT_INT, AT(observe_ms), .arg = "duration", .needs = "group", .min = 1000,
+	 .max = 3600000, .unit = OPT_UNIT_MS, .flags = OPT_OWN,
+	 .summary = "First watch the group for this long, such as 60s",
+	 .help = "First watch the group's commits and members for this long, such as 60s."},
 	{"probe", OPT_FLAG, AT(probe), .needs = "topic",
 	 .help = "Produce one record to the topic and consume it; the record remains in the "
 		 "topic."},
@@ -56,7 +60,7 @@ static const struct example doctor_examples[] = {
 };
 
 static const struct opt_group doctor_opt_groups[] = {
-	{"Checks", "topic group probe settings bucket broker-config timeout"},
+	{"Checks", "topic group observe probe settings bucket broker-config timeout"},
 	{0},
 };
 

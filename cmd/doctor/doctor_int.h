@@ -21,7 +21,7 @@ struct doctor_args {
 	const char *topic, *group;
 	const char *bucket, *broker_config;
 	bool probe, settings;
-	int64_t timeout_ms;
+	int64_t timeout_ms, observe_ms;
 };
 
 enum level { LEVEL_OK, LEVEL_INFO, LEVEL_WARN, LEVEL_FAIL, LEVEL_COUNT };

@@ -1,14 +1,17 @@
 /* A consumer group: who coordinates it, what state it is in, how far behind it is. */
 #include "cmd/doctor/doctor_int.h"
 
+#include "cmd/cli/terminal/progress.h"
+
 #include "base/clock.h"
-#include "client/admin/admin_group.h"
-#include "client/admin/peek.h"
-#include "client/partition_index.h"
+#include "diagnosis/group_facts.h"
 #include "monitor/age.h"
-#include "monitor/lag.h"
 
 #include <inttypes.h>
+
+/* Short enough to see a member that crashes at once. */
+#define OBSERVE_INTERVAL_MS_MIN 500
+#define OBSERVE_LOOKS_MAX 600
 
 static const char *group_remedy(struct doctor *d, int code, const char *id)
 {
@@ -22,15 +25,27 @@ static const char *group_remedy(struct doctor *d, int code, const char *id)
 	}
 }
 
-static void tell_state(struct doctor *d, const char *id, const struct group_view *g)
+/* A dead service looks like a nightly job, so only advancing commits excuse a lag. */
+static enum level memberless_level(const struct group_facts *facts)
 {
+	return group_has_unread(facts) && !group_is_advancing(facts) ? LEVEL_WARN : LEVEL_INFO;
+}
+
+static void tell_state(struct doctor *d, const char *id, const struct group_facts *facts)
+{
+	const struct group_view *g = &facts->view;
+
 	if (!g->members || str_is(g->state, "Dead"))
 		finding(d, LEVEL_WARN, "group", id,
 			"check group.id; groups without members lose their offsets after "
 			"offsets.retention.minutes",
 			"the group does not exist");
+	else if (str_is(g->state, "Empty") && group_is_advancing(facts))
+		finding(d, LEVEL_INFO, "group", id,
+			"its commits advance, so its consumers assign partitions themselves",
+			"it has no members");
 	else if (str_is(g->state, "Empty"))
-		finding(d, LEVEL_WARN, "group", id,
+		finding(d, memberless_level(facts), "group", id,
 			"start its consumers; if they run, they use "
 			"another group.id or another cluster",
 			"it has no members");
@@ -38,28 +53,33 @@ static void tell_state(struct doctor *d, const char *id, const struct group_view
 		finding(d, LEVEL_OK, "group", id, NULL, "stable, %u member%s", g->member_count,
 			g->member_count == 1 ? "" : "s");
 	else
-		finding(d, LEVEL_WARN, "group", id,
+		finding(d, group_is_stalled(facts) ? LEVEL_WARN : LEVEL_INFO, "group", id,
 			"check again: if it persists, members exceed max.poll.interval.ms, or keep "
 			"joining and leaving",
 			"it is rebalancing (%.*s, %u member%s)", STR(g->state), g->member_count,
 			g->member_count == 1 ? "" : "s");
 }
 
-/* The targets of `peek` are the partitions with a lag. */
-static void check_age(struct doctor *d, const char *id, struct peek *peek, bool is_lag_partial,
-		      bool is_share)
+static void check_age(struct doctor *d, const char *id, const struct group_facts *facts,
+		      bool is_lag_partial)
 {
 	const struct peek_target *oldest = NULL, *unknown = NULL;
 	struct age max = {.has_unknown = is_lag_partial};
 	char text[FIGURE_MAX];
-	struct err err = {0};
+	bool is_share = facts->view.type == GROUP_SHARE;
 
-	if (peek_run(peek, &err) < 0) {
+	if (facts->age_error.code) {
 		finding(d, LEVEL_INFO, "group", id, NULL,
-			"the age of its unread records is not known: %s", err_message(&err));
+			"the age of its unread records is not known: %s",
+			err_message(&facts->age_error));
 		return;
 	}
-	for (const struct peek_target *t = peek->targets; t < peek->targets + peek->count; t++) {
+	for (size_t i = 0; i < facts->input_count; i++) {
+		const struct peek_target *t = facts->inputs[i].unread;
+
+		if (!t)
+			continue;
+
 		struct age age = age_of_peek(t, clock_wall_ms());
 
 		if (age.has_unknown)
@@ -85,44 +105,14 @@ static void check_age(struct doctor *d, const char *id, struct peek *peek, bool 
 			"the lag consists of transaction markers, and aborted or removed records");
 }
 
-static int32_t indexed_partition_count(void *index, struct str topic)
-{
-	const struct metadata_response_topic *t = metadata_index_topic(index, topic);
-
-	return t ? t->partitions_count : 0;
-}
-
-/* Gives the log start offsets of the `count` partitions of the lag, then their end offsets. */
-static int read_bounds(struct doctor *d, const struct group_view *g, struct position **bounds,
-		       size_t *count, struct err *err)
-{
-	struct arena *a = &d->run->arena;
-	struct metadata_response *metadata;
-	struct position *partitions;
-	struct str *topics;
-	size_t topic_count = group_view_input_topics(g, a, &topics);
-	int rc = admin_metadata(d->client, topics, topic_count, a, &metadata, err);
-
-	if (rc < 0)
-		return rc;
-
-	struct metadata_index index = metadata_index_of(a, metadata);
-
-	*count = lag_partitions(g, indexed_partition_count, &index, a, &partitions);
-	*bounds = admin_log_bounds(a, partitions, *count);
-	return admin_offsets(d->client, *bounds, 2 * *count, false, NULL, err);
-}
-
 /* Committed offsets against what the partitions have. */
-static void check_lag(struct doctor *d, const char *id, const struct group_view *g)
+static void check_lag(struct doctor *d, const char *id, const struct group_facts *facts)
 {
-	struct position *ends, *starts;
+	const struct group_view *g = &facts->view;
 	struct lag_sum sum = {0};
 	int64_t worst = 0;
-	size_t count, lost = 0, counted = 0, unknown = 0;
-	struct peek peek = {.client = d->client, .mode = PEEK_NOT_ABORTED, .fails_fast = true};
+	size_t lost = 0, counted = 0, unknown = 0;
 	const char *where = "", *scope = finding_scope(d);
-	struct err err = {0};
 
 	if (g->error) {
 		finding(d, LEVEL_WARN, "group", id, NULL, "its offsets cannot be read: %s",
@@ -131,28 +121,21 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 	}
 	if (g->offset_count == 0)
 		finding(d, LEVEL_INFO, "group", id, NULL, "it has no %scommitted offsets", scope);
-	if (read_bounds(d, g, &starts, &count, &err) < 0) {
+	if (facts->lag_error.code) {
 		finding(d, LEVEL_WARN, "group", id, NULL, "its lag is not known: %s",
-			err_message(&err));
+			err_message(&facts->lag_error));
 		return;
 	}
-	ends = starts + count;
-	peek.targets = arena_array(&d->run->arena, count + 1, sizeof(*peek.targets));
-	for (size_t i = 0; i < count; i++) {
-		const struct position *p = &starts[i];
-		const struct lag_offsets at = lag_offsets_of(g, &starts[i], &ends[i]);
-		struct lag_sum lag = lag_of_partition(at);
+	for (size_t i = 0; i < facts->input_count; i++) {
+		const struct group_input *p = &facts->inputs[i];
+		const struct lag_offsets at = p->at;
+		struct lag_sum lag = p->lag;
 
 		lag_sum_add(&sum, lag);
 		unknown += lag.has_unknown;
 		counted += !lag.has_unknown && (at.committed >= 0 || lag.known > 0);
 		if (at.committed >= 0 && at.end >= 0)
 			lost += lag.removed > 0 || at.committed > at.end;
-		if (lag.known > 0)
-			peek.targets[peek.count++] = (struct peek_target){
-				.topic = p->topic,
-				.partition = p->partition,
-				.offset = MAX(at.committed, at.start)};
 		if (lag.known > worst) {
 			worst = lag.known;
 			where = arena_printf(&d->run->arena, ", most of it in %.*s-%d",
@@ -178,28 +161,61 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 		where = arena_printf(&d->run->arena,
 				     "%s, including %" PRId64 " in partitions without a commit",
 				     where, sum.uncommitted);
-	finding(d, sum.known > 0 && g->member_count == 0 ? LEVEL_WARN : LEVEL_OK, "group", id, NULL,
-		"%s%" PRId64 " records behind in %zu %spartition%s%s", unknown ? "at least " : "",
-		sum.known, counted, scope, counted == 1 ? "" : "s", where);
-	if (peek.count > 0)
-		check_age(d, id, &peek, unknown > 0, g->type == GROUP_SHARE);
+	finding(d, sum.known > 0 && g->member_count == 0 ? memberless_level(facts) : LEVEL_OK,
+		"group", id, NULL, "%s%" PRId64 " records behind in %zu %spartition%s%s",
+		unknown ? "at least " : "", sum.known, counted, scope, counted == 1 ? "" : "s",
+		where);
+	if (sum.known > 0)
+		check_age(d, id, facts, unknown > 0);
+}
+
+/* A look that fails leaves a gap in the timeline, unless waiting cannot help. */
+static void observe(struct doctor *d, struct group_facts *facts)
+{
+	int64_t duration_ms = d->args->observe_ms, begun_ms = clock_mono_ms();
+	int64_t interval_ms = MAX(duration_ms / OBSERVE_LOOKS_MAX, OBSERVE_INTERVAL_MS_MIN);
+	struct progress progress;
+	struct arena scratch;
+
+	arena_init(&scratch);
+	progress_start(&progress, "observing", "seconds", duration_ms / 1000);
+	for (int64_t done_ms = 0; done_ms < duration_ms; done_ms = clock_mono_ms() - begun_ms) {
+		progress_at(&progress, done_ms / 1000);
+		group_look(facts, &d->inquiry, &scratch);
+
+		int code = facts->view.error ? facts->view.error->kafka_error : 0;
+
+		if (code == KERR_GROUP_ID_NOT_FOUND || code == KERR_GROUP_AUTHORIZATION_FAILED ||
+		    client_sleep(d->client, interval_ms) < 0)
+			break;
+		arena_reset(&scratch);
+	}
+	progress_end(&progress);
+	arena_fini(&scratch);
 }
 
 void doctor_group(struct doctor *d, const char *id)
 {
-	const struct group_query query = {.types = GROUPS_ALL, .with_offsets = true};
-	struct group_view g = {.id = str_of(id)};
+	struct group_facts *facts = arena_alloc(&d->run->arena, sizeof(*facts));
 	struct err err = {0};
 
 	finding_section(d, "group %s", id);
-	if (admin_groups_read(d->client, &query, &g, 1, &d->run->arena, &err) == 0 && g.error)
-		err = *g.error;
-	if (!g.members && err.kafka_error != KERR_GROUP_ID_NOT_FOUND) {
+	group_facts_init(facts, str_of(id), &d->run->arena);
+	group_history_read(facts, &d->inquiry);
+	observe(d, facts);
+	if (group_look(facts, &d->inquiry, &d->run->arena)) {
+		group_facts_complete(facts, &d->inquiry);
+		d->facts.group = facts;
+	}
+	group_facts_fini(facts);
+	if (facts->view.error)
+		err = *facts->view.error;
+	if (!facts->view.members && err.kafka_error != KERR_GROUP_ID_NOT_FOUND) {
 		finding(d, LEVEL_FAIL, "group", id, group_remedy(d, err.kafka_error, id), "%s",
 			err_message(&err));
 		return;
 	}
-	tell_state(d, id, &g);
+	tell_state(d, id, facts);
 	if (err.kafka_error != KERR_GROUP_ID_NOT_FOUND)
-		check_lag(d, id, &g);
+		check_lag(d, id, facts);
 }

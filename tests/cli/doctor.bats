@@ -211,6 +211,21 @@ is_left()
 	finds "the group does not exist" "check group.id"
 }
 
+is_seen_advancing()
+{
+	doctor "$BROKER" --group "$T" "$@" | grep -q "INFO  group       $T: it has no members"
+}
+
+@test "doctor: advancing commits excuse a lag without members" {
+	topics --create --topic "$T"
+	seq 10 | put "$T"
+	"$KAVKA_BIN" groups reset "$T" -t "$T" --to 1 --execute -b "$BROKER"
+	run -1 is_seen_advancing --observe 1s
+	"$KAVKA_BIN" groups reset "$T" -t "$T" --to 2 --execute -b "$BROKER"
+	"$KAVKA_BIN" groups reset "$T" -t "$T" --to 3 --execute -b "$BROKER"
+	is_seen_advancing
+}
+
 @test "doctor: an empty list of bootstrap servers is a problem" {
 	run --separate-stderr "$KAVKA_BIN" doctor --command-property bootstrap.servers=
 	expect 1

@@ -110,6 +110,17 @@ newest_postgres()
 	isolated "Connect's JDBC source on PostgreSQL 18" 300 tests/interop/connect/jdbc-source/run
 }
 
+more_incidents()
+{
+	isolated "staged incidents, Java and Apache" 300 \
+		tests/incidents/run --broker apache --client java --jobs 2
+	isolated "staged incidents, consumer protocol" 200 \
+		tests/incidents/run --protocol consumer 'group-*'
+	isolated "staged incidents, a consumer's ACLs" 200 \
+		tests/incidents/run --restricted 'group-*'
+	isolated "no warning in rolling restarts" 100 tests/incidents/run rolling-restarts
+}
+
 # kavka's broker with the clients and tools of other projects.
 clients_lane()
 {
@@ -127,6 +138,7 @@ clients_lane()
 	isolated "changes against a model" 600 tests/model/run --changes --seeds "$(pick 42 1000)"
 	isolated "views and predictions" 600 tests/model/safety --seeds "$(pick 3 30)"
 	isolated "sweep of failures" 900 tests/sweep/run "${short[@]}"
+	isolated "staged incidents" 400 tests/incidents/run "${short[@]}"
 	isolated "jobs against a model" 400 tests/chaos/jobs --short
 	isolated "consumer --exec under chaos" 400 tests/chaos/exec --short
 	isolated "migrate under chaos" 400 tests/chaos/migrate --short
@@ -165,6 +177,7 @@ clients_lane()
 	isolated "dashboards" 300 tests/interop/dashboards/run
 	is_full || return
 	isolated "long command tests" 300 "${cli_tests[@]:?}" tests/cli/full
+	more_incidents
 	isolated "long chaos" 400 tests/chaos/run
 	isolated "missing disks and old snapshots under chaos" 100 \
 		tests/chaos/run --faults snapshot,unmount,kill --every 5 --seconds 90 --seed 7

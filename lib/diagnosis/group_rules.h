@@ -1,0 +1,29 @@
+/* What the rules about a group share. */
+#ifndef KAVKA_DIAGNOSIS_GROUP_RULES_H
+#define KAVKA_DIAGNOSIS_GROUP_RULES_H
+
+#include "diagnosis/diagnosis.h"
+#include "diagnosis/group_facts.h"
+
+/* The quota that explains the pace of this assignee; NULL: none. */
+const struct fetch_quota *assignee_quota(const struct group_facts *g, const struct assignee *a);
+
+/* These add the evidence, and return the name for the message. */
+const char *cite_client(struct finding *f, struct str client_id, struct str host);
+const char *cite_assignee(struct finding *f, const struct assignee *a);
+const char *cite_input(struct finding *f, const struct group_input *in);
+
+/* " (and 2 more members)"; empty if `count`, which includes the quoted one, is 1. */
+const char *quote_more(struct finding *f, size_t count, const char *noun);
+
+static inline const char *group_subject(struct finding *f, const struct group_facts *g)
+{
+	return str_dup(f->arena, g->view.id).data;
+}
+
+static inline enum severity warn_if(bool is_harmful)
+{
+	return is_harmful ? SEVERITY_WARN : SEVERITY_INFO;
+}
+
+#endif

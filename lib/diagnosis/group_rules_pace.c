@@ -1,0 +1,334 @@
+/* Why a group that makes progress is behind. */
+#include "diagnosis/group_rules.h"
+
+#include "monitor/figures.h"
+
+#define HOT_SAMPLE_RECORDS_MIN 30
+/* A hot partition gets this many times the mean of the others. */
+#define HOT_PARTITION_FACTOR 2
+/* A broker averages over eleven seconds, and the record size is sampled. */
+#define QUOTA_USE_MIN 0.7
+#define QUOTA_USE_MAX 1.5
+/* The default of max.partition.fetch.bytes. */
+#define PARTITION_FETCH_BYTES (1 << 20)
+
+static const char *quote_rate(struct finding *f, double per_second)
+{
+	char text[FIGURE_MAX];
+	bool is_low = per_second < 1;
+
+	figure_rate(text, is_low ? 60 * per_second : per_second, false);
+	return arena_printf(f->arena, "%s records/%s", text, is_low ? "min" : "s");
+}
+
+/* ---- Quotas ---------------------------------------------------------------------------------- */
+
+static size_t assignee_broker_count(const struct assignee *a)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < a->input_count; i++) {
+		size_t first = 0;
+
+		while (a->inputs[first]->leader != a->inputs[i]->leader)
+			first++;
+		count += first == i;
+	}
+	return count;
+}
+
+/* Bytes per second of all the members that share the quota with `a`. */
+static double quota_use(const struct fetch_quota *quota, const struct group_facts *g,
+			const struct assignee *a)
+{
+	double rate = 0;
+
+	for (const struct assignee *b = g->assignees; b < g->assignees + g->assignee_count; b++)
+		if (b == a || !quota->has_client ||
+		    str_eq(b->member->client_id, a->member->client_id))
+			rate += assignee_read_rate(b);
+	return rate * g->sample.record_bytes;
+}
+
+static bool quota_explains(const struct fetch_quota *quota, const struct group_facts *g,
+			   const struct assignee *a)
+{
+	double limit = quota->bytes_per_second, use = quota_use(quota, g, a);
+
+	/* Each broker enforces it separately. */
+	if (use > 0)
+		return use >= QUOTA_USE_MIN * limit &&
+		       use <= QUOTA_USE_MAX * limit * (double)assignee_broker_count(a);
+	/* After a single fetch, a low quota throttles a client for minutes. No request reveals a
+	 * member's user, so only a matching rate points to the quota of a named one. */
+	return a->silent_ms >= GROUP_PATIENCE_MS && str_is_null(quota->user) &&
+	       limit * (double)a->silent_ms / 1000 < (double)a->input_count * PARTITION_FETCH_BYTES;
+}
+
+const struct fetch_quota *assignee_quota(const struct group_facts *g, const struct assignee *a)
+{
+	bool has_own = false;
+
+	if (g->quota_count == 0 || !assignee_is_behind(a) || a->oldest->is_blocked)
+		return NULL;
+
+	const struct group_member *member = a->member ? a->member : g->view.members;
+
+	/* A quota for the client id takes precedence over the default for client ids. */
+	for (const struct fetch_quota *q = g->quotas; q < g->quotas + g->quota_count; q++) {
+		if (str_is_null(q->client) || !str_eq(q->client, member->client_id))
+			continue;
+		if (quota_explains(q, g, a))
+			return q;
+		has_own = true;
+	}
+	for (const struct fetch_quota *q = g->quotas; q < g->quotas + g->quota_count; q++)
+		if (str_is_null(q->client) && (q->has_user || !has_own) && quota_explains(q, g, a))
+			return q;
+	return NULL;
+}
+
+static const char *entity_options(struct finding *f, const char *type, struct str name)
+{
+	if (str_is_null(name))
+		return arena_printf(f->arena, " --entity-type %s --entity-default", type);
+	return arena_printf(f->arena, " --entity-type %s --entity-name %s", type,
+			    quote_word(f, name));
+}
+
+void rule_consumer_quota(const struct facts *facts, struct finding *f)
+{
+	const struct group_facts *g = facts->group;
+	const struct assignee *a = group_worst_assignee(g);
+	const struct fetch_quota *quota = a ? assignee_quota(g, a) : NULL;
+
+	if (!quota)
+		return;
+
+	double use = quota_use(quota, g, a), factor = 2;
+	const char *pace = arena_printf(f->arena, "reads %s/s", quote_size(f, (int64_t)use));
+
+	if (use == 0)
+		pace = arena_printf(f->arena, "has paused for %s", quote_duration(f, a->silent_ms));
+	if (a->trend.is_growing && a->trend.read_count > 0)
+		factor *= (double)a->trend.arrived_count / (double)a->trend.read_count;
+	finding_state(f, warn_if(a->trend.is_growing || assignee_is_overdue(a)), CAUSE_LIKELY,
+		      group_subject(f, g),
+		      "a quota throttles %s: it is %s records behind, and %s under a "
+		      "consumer_byte_rate of %s/s per broker%s%s",
+		      cite_assignee(f, a), quote_count(f, a->lag), pace,
+		      quote_size(f, (int64_t)quota->bytes_per_second),
+		      str_is_null(quota->user) ? "" : ", if its user is ",
+		      quote_name(f, quota->user));
+	evidence_real(f, "quotaBytesPerSecond", quota->bytes_per_second);
+	evidence_real(f, "readBytesPerSecond", use);
+	finding_advise(f, "raise the quota");
+	finding_command(f, facts, "configs alter%s%s --add-config consumer_byte_rate=%.0f",
+			quota->has_user ? entity_options(f, "users", quota->user) : "",
+			quota->has_client ? entity_options(f, "clients", quota->client) : "",
+			factor * quota->bytes_per_second);
+}
+
+/* ---- Load ------------------------------------------------------------------------------------ */
+
+static bool group_has_hot_key(const struct group_facts *g)
+{
+	const struct lag_sample *s = &g->sample;
+
+	if (!s->input || s->record_count < HOT_SAMPLE_RECORDS_MIN || s->partition_count < 2)
+		return false;
+
+	const struct assignee *a = s->input->assignee;
+	int64_t others_count = s->topic_arrived_count - s->arrived_count;
+
+	/* The members of a share group share a partition. */
+	return a->member && !assignee_is_overdue(a) && 2 * s->top_key_count >= s->record_count &&
+	       s->arrived_count * (int64_t)(s->partition_count - 1) >
+		       HOT_PARTITION_FACTOR * others_count;
+}
+
+void rule_hot_key(const struct facts *facts, struct finding *f)
+{
+	const struct group_facts *g = facts->group;
+	const struct lag_sample *s = &g->sample;
+
+	if (!group_has_hot_key(g))
+		return;
+	finding_state(
+		f, warn_if(s->input->assignee->trend.is_growing), CAUSE_LIKELY, group_subject(f, g),
+		"the key %s is hot: it has %.0f%% of %s sampled records in %s, which gets "
+		"%.0f%% of the topic's records and is %s behind",
+		quote_key(f, s->top_key), 100 * (double)s->top_key_count / (double)s->record_count,
+		quote_count(f, s->record_count), cite_input(f, s->input),
+		100 * (double)s->arrived_count / (double)s->topic_arrived_count,
+		quote_count(f, s->input->lag.known));
+	evidence_text(f, "key", s->top_key);
+	evidence_int(f, "keyRecords", s->top_key_count);
+	evidence_int(f, "sampledRecords", s->record_count);
+	finding_advise(f, "produce with a finer key, since one member reads all records of a key");
+	finding_command(f, facts, "topics analyze %s --since 10m", quote_word(f, s->input->topic));
+}
+
+static unsigned group_idle_count(const struct group_facts *g, const struct group_member **example)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < g->view.member_count && str_is(g->view.state, "Stable"); i++) {
+		const struct group_member *m = &g->view.members[i];
+
+		if (m->assignment_count + m->target_count + m->task_count == 0 && count++ == 0)
+			*example = m;
+	}
+	return count;
+}
+
+void rule_idle_members(const struct facts *facts, struct finding *f)
+{
+	const struct group_facts *g = facts->group;
+	const struct assignee *a = group_worst_assignee(g);
+	const struct group_member *idle = NULL;
+	unsigned count = group_idle_count(g, &idle);
+
+	/* A standby is harmless unless its capacity is needed. */
+	if (!idle || !a || !a->member || assignee_is_overdue(a) || g->view.has_malformed_assignment)
+		return;
+	finding_state(f, warn_if(a->trend.is_growing), CAUSE_PROVEN, group_subject(f, g),
+		      "%u of %u members %s idle, with no partition, while %s is %s records behind: "
+		      "%s%s",
+		      count, g->view.member_count, count == 1 ? "is" : "are",
+		      quote_name(f, a->member->client_id), quote_count(f, a->lag),
+		      cite_client(f, idle->client_id, idle->host), quote_more(f, count, "member"));
+	evidence_int(f, "idleMembers", count);
+	evidence_int(f, "members", g->view.member_count);
+	if (a->input_count > 1) {
+		finding_advise(f,
+			       "that member has %zu partitions: give all members the same topics, "
+			       "and an assignor that balances across topics",
+			       a->input_count);
+		return;
+	}
+
+	unsigned partition_count = 0;
+
+	for (size_t i = 0; i < g->input_count; i++)
+		partition_count += str_eq(g->inputs[i].topic, a->largest->topic);
+	finding_advise(f, "add partitions, which moves keys and cannot be undone");
+	finding_command(f, facts, "topics alter %s --partitions %u --dry-run",
+			quote_word(f, a->largest->topic), partition_count + count);
+}
+
+void rule_slow_consumers(const struct facts *facts, struct finding *f)
+{
+	const struct group_facts *g = facts->group;
+	const struct assignee *a = group_worst_assignee(g);
+	const struct group_member *idle;
+	size_t count = 0;
+
+	if (!a || !a->trend.is_growing || assignee_quota(g, a) || a->oldest->is_blocked)
+		return;
+	for (size_t i = 0; i < g->assignee_count; i++)
+		count += g->assignees[i].trend.is_growing;
+
+	const struct trend *t = &a->trend;
+	double arrival_rate = 1000 * (double)t->arrived_count / (double)t->span_ms;
+
+	finding_state(f, SEVERITY_WARN, CAUSE_PROVEN, group_subject(f, g),
+		      "%s%s is slower than the producers: it reads %s while %s arrive, so its lag "
+		      "grew by %s to %s in %s",
+		      cite_assignee(f, a), quote_more(f, count, "member"),
+		      quote_rate(f, assignee_read_rate(a)), quote_rate(f, arrival_rate),
+		      quote_count(f, t->arrived_count - t->read_count), quote_count(f, t->lag),
+		      quote_duration(f, t->span_ms));
+	evidence_real(f, "readPerSecond", assignee_read_rate(a));
+	evidence_real(f, "arrivedPerSecond", arrival_rate);
+	evidence_int(f, "lag", t->lag);
+	evidence_int(f, "spanMs", t->span_ms);
+	/* Their findings have the better remedy. */
+	if (group_has_hot_key(g) || group_idle_count(g, &idle) > 0)
+		return;
+	if (!a->member)
+		finding_advise(f, "start more consumers, or speed up the processing");
+	else if (a->input_count > 1)
+		finding_advise(f, "start more members to share its %zu partitions", a->input_count);
+	else
+		finding_advise(f, "speed up the processing, or add partitions and members");
+}
+
+/* ---- Subscriptions --------------------------------------------------------------------------- */
+
+static bool member_subscribes(const struct group_member *m, struct str topic)
+{
+	for (unsigned i = 0; i < m->topic_count; i++)
+		if (str_eq(m->topics[i], topic))
+			return true;
+	return false;
+}
+
+struct subscribers {
+	unsigned count;
+	const struct group_member *with, *without;
+};
+
+/* A member with no topics subscribes by a pattern, or is rebalancing. */
+static struct subscribers topic_subscribers(const struct group_view *view, struct str topic)
+{
+	struct subscribers s = {0};
+
+	for (unsigned i = 0; i < view->member_count; i++) {
+		if (member_subscribes(&view->members[i], topic)) {
+			s.with = &view->members[i];
+			s.count++;
+		} else if (view->members[i].topic_count > 0) {
+			s.without = &view->members[i];
+		}
+	}
+	return s;
+}
+
+/* They differ during a deployment, and in applications with a listener for each topic. That does
+ * harm if the subscribers cannot keep up, or the assignor leaves partitions out, as KafkaJS's. */
+static bool input_is_underserved(const struct group_facts *g, const struct group_input *in)
+{
+	if (in->assignee && in->assignee->member &&
+	    !member_subscribes(in->assignee->member, in->topic))
+		return in->age_ms >= GROUP_STALL_MS;
+	if (in->assignee)
+		return in->assignee->trend.is_growing;
+	return in->age_ms >= GROUP_STALL_MS && str_is(g->view.state, "Stable") &&
+	       g->timeline.to_ms - MAX(g->timeline.rebalanced_ms, g->timeline.from_ms) >=
+		       GROUP_PATIENCE_MS;
+}
+
+void rule_mixed_subscriptions(const struct facts *facts, struct finding *f)
+{
+	const struct group_facts *g = facts->group;
+	const struct group_input *worst = NULL;
+	struct subscribers s = {0}, found = {0};
+
+	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++) {
+		if (in == g->inputs || !str_eq(in->topic, in[-1].topic))
+			s = topic_subscribers(&g->view, in->topic);
+		if (s.with && s.without && (!worst || input_is_underserved(g, in))) {
+			worst = in;
+			found = s;
+		}
+	}
+	if (!worst)
+		return;
+
+	bool is_harmful = input_is_underserved(g, worst);
+	const char *partition = cite_input(f, worst), *harm = "";
+
+	if (is_harmful)
+		harm = arena_printf(f->arena, "; %s is %s records behind", partition,
+				    quote_count(f, worst->lag.known));
+	finding_state(f, warn_if(is_harmful), CAUSE_PROVEN, group_subject(f, g),
+		      "the members have different subscriptions: %s%s subscribes to %s, but %s "
+		      "does not%s",
+		      quote_name(f, found.with->client_id), quote_more(f, found.count, "member"),
+		      quote_name(f, worst->topic),
+		      cite_client(f, found.without->client_id, found.without->host), harm);
+	evidence_int(f, "subscribers", found.count);
+	finding_advise(f,
+		       "unless a deployment is under way, give each application its own group.id");
+}

@@ -1,0 +1,334 @@
+/* Why a group stands still or pauses. */
+#include "diagnosis/group_rules.h"
+
+#include <inttypes.h>
+
+/* A member that is killed right after joining remains for its session timeout. */
+#define CRASH_LIFETIME_MS_MAX 90000
+#define CRASH_COUNT_MIN 2
+/* Kubernetes waits up to five minutes before it restarts a container. */
+#define RESTART_DELAY_MS_MAX GROUP_MINUTES(6)
+#define REJOIN_COUNT_MIN 3
+#define REJOIN_WINDOW_MS GROUP_MINUTES(60)
+/* A departure is recorded when the rebalance after it completes. */
+#define POLL_EARLY_MS 1000
+#define POLL_LATE_MS 15000
+/* If a member's rhythm is unknown: sinks that write files may commit only once an hour. */
+#define RARE_COMMIT_MS_MAX GROUP_MINUTES(120)
+#define RARE_COMMIT_RECORDS_MAX 1000
+/* Longer than a batch may take by default, and than Kafka's default transaction timeout. */
+#define LONG_WAIT_MS GROUP_MINUTES(5)
+
+static int64_t membership_duration_ms(const struct membership *m)
+{
+	return m->left_ms - m->joined_ms;
+}
+
+static bool membership_outlasts_poll(const struct membership *m)
+{
+	return m->poll_interval_ms > 0 &&
+	       membership_duration_ms(m) >= m->poll_interval_ms - POLL_EARLY_MS;
+}
+
+/* ---- Crashes --------------------------------------------------------------------------------- */
+
+/* Counts the members that have come and gone while the first unread record was waiting. In a
+ * deployment, those that leave have been there for long, and those that join stay and commit. */
+static int64_t crash_count(const struct group_facts *g, const struct group_input *in,
+			   const struct membership **last)
+{
+	const struct group_member *owner = in->assignee ? in->assignee->member : NULL;
+	int64_t now_ms = g->timeline.to_ms, count = 0;
+	int64_t since_ms = MAX(group_input_moved_ms(g, in), now_ms - in->age_ms);
+
+	*last = NULL;
+	for (const struct membership *m = g->timeline.memberships; m; m = m->older) {
+		if (m->left_ms == 0) {
+			/* The owner survives the record. */
+			if (owner && str_eq(m->id, owner->id) &&
+			    m->joined_ms < MAX(since_ms, now_ms - CRASH_LIFETIME_MS_MAX))
+				return 0;
+		} else if (m->joined_ms > since_ms && !membership_outlasts_poll(m) &&
+			   membership_duration_ms(m) <= CRASH_LIFETIME_MS_MAX) {
+			if (count++ == 0)
+				*last = m;
+		}
+	}
+	return *last && now_ms - (*last)->left_ms <= RESTART_DELAY_MS_MAX ? count : 0;
+}
+
+/* Some applications commit the offset of the last record instead of the next one. */
+static bool input_has_work(const struct group_input *in)
+{
+	return in->age_ms > 0 && in->at.end - in->unread->first_offset > 1 && !in->is_blocked;
+}
+
+/* A crash stops all partitions of the member, so the oldest record is the suspect. */
+static const struct group_input *crash_input(const struct group_facts *g, size_t *count)
+{
+	const struct group_input *end = g->inputs + g->input_count, *latest = g->inputs;
+	const struct group_input *suspect = NULL;
+	const struct membership *last;
+
+	*count = 0;
+	/* A share group gives up on a record at its delivery limit. */
+	if (g->view.type == GROUP_SHARE)
+		return NULL;
+	for (const struct group_input *in = g->inputs; in < end; in++)
+		if (group_input_moved_ms(g, in) > group_input_moved_ms(g, latest))
+			latest = in;
+	for (const struct group_input *in = g->inputs; in < end; in++) {
+		/* A group keeps the offsets of topics that it no longer reads. */
+		bool is_read = (in->assignee && in->assignee->member) ||
+			       str_eq(in->topic, latest->topic) ||
+			       group_input_moved_ms(g, in) == group_input_moved_ms(g, latest);
+
+		if (!is_read || in->age_ms == 0 || in->is_blocked ||
+		    crash_count(g, in, &last) < CRASH_COUNT_MIN)
+			continue;
+		++*count;
+		if (!suspect || in->age_ms > suspect->age_ms)
+			suspect = in;
+	}
+	return suspect;
+}
+
+void rule_crash_loop(const struct facts *facts, struct finding *f)
+{
+	const struct group_facts *g = facts->group;
+	const struct membership *last;
+	size_t partition_count;
+	const struct group_input *in = crash_input(g, &partition_count);
+
+	if (!in)
+		return;
+
+	int64_t count = crash_count(g, in, &last), offset = in->unread->first_offset;
+	int64_t unchanged_ms = g->timeline.to_ms - group_input_moved_ms(g, in);
+	const char *partition = cite_input(f, in);
+
+	assert(last);
+	finding_state(f, SEVERITY_WARN, CAUSE_LIKELY, group_subject(f, g),
+		      "members crash at or soon after offset %" PRId64 " of %s%s: the commit has "
+		      "not moved for %s while %s members joined and left, most recently %s",
+		      offset, partition, quote_more(f, partition_count, "stalled partition"),
+		      quote_duration(f, unchanged_ms), quote_count(f, count),
+		      cite_client(f, last->client_id, last->host));
+	evidence_int(f, "unchangedMs", unchanged_ms);
+	evidence_int(f, "departures", count);
+	finding_advise(f, "see the application's log; to skip the record, stop the members and "
+			  "review this plan");
+	finding_command(
+		f, facts, "groups reset --group %s --topic %s:%d --to-offset %" PRId64 " --dry-run",
+		quote_word(f, g->view.id), quote_word(f, in->topic), in->partition, offset + 1);
+}
+
+/* ---- Rejoining ------------------------------------------------------------------------------- */
+
+/* The consecutive memberships of one client. */
+struct rejoins {
+	const struct membership *first, *last;
+	int64_t count;
+	bool outlasts_poll; /* each lasted at least max.poll.interval.ms */
+	bool ends_at_poll;  /* and hardly longer */
+};
+
+/* Instances may share a client id and a host, but then their memberships overlap. */
+static struct rejoins rejoins_until(const struct membership *last, int64_t now_ms)
+{
+	struct rejoins r = {last, last, 0, true, true};
+
+	for (const struct membership *m = last; m; m = m->older) {
+		if (m->left_ms == 0 || now_ms - m->left_ms > REJOIN_WINDOW_MS ||
+		    !str_eq(m->client_id, last->client_id) || !str_eq(m->host, last->host) ||
+		    (m != last && m->left_ms > r.first->joined_ms))
+			continue;
+		r.first = m;
+		/* Earlier memberships may date from before the incident. */
+		if (++r.count >= REJOIN_COUNT_MIN)
+			continue;
+		r.outlasts_poll &= membership_outlasts_poll(m);
+		r.ends_at_poll &= r.outlasts_poll &&
+				  membership_duration_ms(m) - POLL_LATE_MS <= m->poll_interval_ms;
+	}
+	return r;
+}
+
+static int64_t rejoins_period_ms(const struct rejoins *r)
+{
+	return (r->last->left_ms - r->first->left_ms) / MAX(r->count - 1, (int64_t)1);
+}
+
+/* Rolling restarts replace every member in turn, and the group keeps up between them. */
+static bool rejoins_are_harmful(const struct rejoins *r, const struct group_facts *g)
+{
+	int64_t two_periods_ms = 2 * rejoins_period_ms(r);
+
+	for (const struct membership *m = g->timeline.memberships; m; m = m->older)
+		if (m->left_ms == 0 && m->joined_ms < r->last->left_ms - two_periods_ms)
+			return true;
+	return r->ends_at_poll || (two_periods_ms < GROUP_STALL_MS && group_worst_assignee(g));
+}
+
+void rule_rejoining_member(const struct facts *facts, struct finding *f)
+{
+	const struct group_facts *g = facts->group;
+	int64_t now_ms = g->timeline.to_ms;
+	struct rejoins worst = {0};
+	size_t crashed_count;
+
+	for (const struct membership *m = g->timeline.memberships; m; m = m->older) {
+		if (m->left_ms == 0 || now_ms - m->left_ms > REJOIN_WINDOW_MS)
+			continue;
+
+		struct rejoins r = rejoins_until(m, now_ms);
+
+		if (r.count > worst.count &&
+		    now_ms - m->left_ms <= 2 * rejoins_period_ms(&r) + GROUP_PATIENCE_MS)
+			worst = r;
+	}
+	if (worst.count < REJOIN_COUNT_MIN || crash_input(g, &crashed_count))
+		return;
+
+	const struct membership *m = worst.last;
+	const char *reason = "";
+
+	if (worst.ends_at_poll)
+		reason = arena_printf(f->arena, ", when its max.poll.interval.ms=%d ran out",
+				      m->poll_interval_ms);
+	finding_state(f, warn_if(rejoins_are_harmful(&worst, g)),
+		      worst.ends_at_poll ? CAUSE_LIKELY : CAUSE_PROVEN, group_subject(f, g),
+		      "%s keeps rejoining, which rebalances the group: it left %s times in %s, "
+		      "most recently %s after joining%s",
+		      cite_client(f, m->client_id, m->host), quote_count(f, worst.count),
+		      quote_duration(f, now_ms - worst.first->left_ms),
+		      quote_duration(f, membership_duration_ms(m)), reason);
+	evidence_int(f, "departures", worst.count);
+	evidence_int(f, "periodMs", rejoins_period_ms(&worst));
+	if (worst.ends_at_poll)
+		finding_advise(f, "process fewer records per poll, or raise max.poll.interval.ms");
+	else if (worst.outlasts_poll || m->poll_interval_ms <= 0)
+		finding_advise(f, "search that client's log for max.poll.interval.ms");
+	else
+		finding_advise(f, "see in that client's log why it restarts");
+}
+
+/* ---- A stuck member -------------------------------------------------------------------------- */
+
+static bool input_repeats_commit(const struct group_facts *g, const struct group_input *in)
+{
+	return g->timeline.to_ms - in->past->repeated_ms < GROUP_PATIENCE_MS;
+}
+
+/* Until then, the member may be restarting, or may commit after a time or a number of records. */
+static bool assignee_is_stuck(const struct group_facts *g, const struct assignee *a)
+{
+	int64_t age_ms = a->oldest->age_ms;
+
+	if (input_repeats_commit(g, a->oldest) && a->silent_ms >= LONG_WAIT_MS &&
+	    assignee_is_overdue(a))
+		return true;
+	if (a->rhythm_ms > 0)
+		return assignee_is_overdue(a) && age_ms >= GROUP_STALL_MS &&
+		       a->lag > a->commit_size;
+	return a->silent_ms >= GROUP_STALL_MS && age_ms >= RARE_COMMIT_MS_MAX &&
+	       a->lag >= RARE_COMMIT_RECORDS_MAX;
+}
+
+void rule_stuck_member(const struct facts *facts, struct finding *f)
+{
+	const struct group_facts *g = facts->group;
+	const struct assignee *worst = NULL;
+	size_t stuck_count = 0, crashed_count;
+
+	if (g->view.member_count == 0 || crash_input(g, &crashed_count))
+		return;
+	for (const struct assignee *a = g->assignees; a < g->assignees + g->assignee_count; a++) {
+		if (a->silent_ms < GROUP_PATIENCE_MS + a->rhythm_ms || !input_has_work(a->oldest) ||
+		    assignee_quota(g, a))
+			continue;
+		if (assignee_is_stuck(g, a)) {
+			if (stuck_count++ == 0 || a->silent_ms > worst->silent_ms)
+				worst = a;
+		} else if (!worst) {
+			worst = a;
+		}
+	}
+	if (!worst)
+		return;
+
+	const struct group_input *in = worst->oldest;
+	const char *member = cite_assignee(f, worst), *habit = "";
+
+	if (input_repeats_commit(g, in))
+		habit = "; it keeps committing the same offset";
+	else if (worst->rhythm_ms > 0)
+		habit = arena_printf(f->arena, "; commits were at most %s apart",
+				     quote_duration(f, worst->rhythm_ms + 999));
+	finding_state(f, warn_if(stuck_count > 0), CAUSE_LIKELY, group_subject(f, g),
+		      "%s%s %s: it has not committed %s beyond offset %" PRId64
+		      " for %s, while %s records have waited for up to %s%s",
+		      member, quote_more(f, stuck_count, "member"),
+		      stuck_count > 0 ? "is stuck" : "may be stuck", cite_input(f, in),
+		      in->at.committed, quote_duration(f, worst->silent_ms),
+		      quote_count(f, in->lag.known), quote_duration(f, in->age_ms), habit);
+	evidence_int(f, "unchangedMs", worst->silent_ms);
+	evidence_int(f, "ageMs", in->age_ms);
+	if (stuck_count == 0) {
+		finding_advise(f, "to rule out rare commits, watch it for longer");
+		finding_command(f, facts, "doctor --group %s --observe 5m",
+				quote_word(f, g->view.id));
+		return;
+	}
+	finding_advise(f, "take a thread dump and restart it; to see its next record");
+	finding_command(f, facts, "consumer --topic %s -p %d -o %" PRId64 " -n 1",
+			quote_word(f, in->topic), in->partition, in->unread->first_offset);
+}
+
+/* ---- An open transaction --------------------------------------------------------------------- */
+
+void rule_blocking_transaction(const struct facts *facts, struct finding *f)
+{
+	const struct group_facts *g = facts->group;
+	const struct group_input *in = g->blocked;
+	const struct open_txn *txn = &g->txn;
+	const char *owner = "", *timeout = "";
+
+	if (!in)
+		return;
+
+	/* Behind a series of transactions, the consumer commits in their rhythm. */
+	int64_t rhythm_ms = in->assignee ? in->assignee->rhythm_ms : 0;
+	int64_t usual_ms = rhythm_ms > 0 ? 2 * rhythm_ms + GROUP_STALL_MS : LONG_WAIT_MS;
+	/* Records may be backdated, so their age alone proves nothing. */
+	int64_t open_ms = MIN(g->timeline.to_ms - group_input_moved_ms(g, in), in->age_ms);
+
+	if (txn->start_ms >= 0)
+		open_ms = g->timeline.to_ms - txn->start_ms;
+	if (txn->timeout_ms > open_ms)
+		timeout = arena_printf(f->arena, ", and it times out in %s",
+				       quote_duration(f, txn->timeout_ms - open_ms));
+	if (!str_is_null(txn->id))
+		owner = arena_printf(f->arena, " of %s", quote_name(f, txn->id));
+	else if (txn->producer_id >= 0)
+		owner = arena_printf(f->arena, " of producer id %" PRId64, txn->producer_id);
+	finding_state(f,
+		      warn_if(in->age_ms >= usual_ms && open_ms >= GROUP_PATIENCE_MS + rhythm_ms),
+		      CAUSE_PROVEN, group_subject(f, g),
+		      "an open transaction%s holds back %s records of %s from read_committed "
+		      "consumers: its first record, at offset %" PRId64 ", is %s old%s",
+		      owner, quote_count(f, in->lag.known), cite_input(f, in),
+		      in->unread->first_offset, quote_duration(f, in->age_ms), timeout);
+	evidence_text(f, "transactionalId", txn->id);
+	evidence_int(f, "producerId", txn->producer_id);
+	evidence_int(f, "ageMs", in->age_ms);
+	if (str_is_null(txn->id)) {
+		finding_advise(f, "check whether a coordinator will complete it");
+		finding_command(f, facts, "transactions find-hanging --topic %s --partition %d",
+				quote_word(f, in->topic), in->partition);
+		return;
+	}
+	finding_advise(f, "have that producer commit, or restart it, which aborts the transaction");
+	finding_command(f, facts, "transactions describe --transactional-id %s",
+			quote_word(f, txn->id));
+}

@@ -1,0 +1,395 @@
+/* If this fails: `doctor --group` misses a cause, or warns about its healthy look-alike. */
+#include "unit/support.h"
+
+#include "diagnosis/group_rules.h"
+
+#define NOW_MS 1800000000000
+#define AGO(seconds) (NOW_MS - (int64_t)(seconds)*1000)
+#define HOUR_S 3600
+#define DAY_S 86400
+
+/* The members a and b own t-0 and t-1, and the timeline covers an hour. */
+static struct arena arena;
+static struct group_facts g;
+static struct group_member members[3];
+static struct group_input inputs[2];
+static struct peek_target unread[2];
+static const struct str topics[] = {{"t", 1}, {"u", 1}};
+static const struct topic_partition partitions[] = {{{"t", 1}, 0}, {{"t", 1}, 1}};
+
+static int teardown(void **state UNUSED)
+{
+	group_facts_fini(&g);
+	arena_fini(&arena);
+	return 0;
+}
+
+static int setup(void **state UNUSED)
+{
+	arena_init(&arena);
+	group_facts_init(&g, STR_LIT("g"), &arena);
+	g.timeline.from_ms = AGO(HOUR_S);
+	g.timeline.to_ms = NOW_MS;
+	g.view = (struct group_view){.id = STR_LIT("g"),
+				     .state = STR_LIT("Stable"),
+				     .protocol = STR_LIT("consumer"),
+				     .type = GROUP_CLASSIC,
+				     .members = members,
+				     .member_count = 2};
+	g.inputs = inputs;
+	g.input_count = 2;
+	for (int i = 0; i < 3; i++) {
+		const struct str name = {&"abc"[i], 1};
+
+		members[i] = (struct group_member){.id = name,
+						   .client_id = name,
+						   .host = STR_LIT("/h"),
+						   .topics = topics,
+						   .topic_count = 1,
+						   .assignment = partitions + i,
+						   .assignment_count = i < 2};
+	}
+	for (int i = 0; i < 2; i++)
+		inputs[i] =
+			(struct group_input){.topic = topics[0],
+					     .partition = i,
+					     .at.share_lag = -1,
+					     .past = timeline_partition(&g.timeline, topics[0], i)};
+	return 0;
+}
+
+static void restart(void)
+{
+	teardown(NULL);
+	setup(NULL);
+}
+
+/* Of one partition, over the timeline. Rates are per second. */
+struct traffic {
+	int64_t backlog, arrives, reads;
+	int commits_every_s, stopped_s; /* the last commit was so long ago */
+	int age_s;
+};
+
+static void play(int partition, struct traffic t)
+{
+	struct group_input *in = &inputs[partition];
+
+	for (int s = 0; s <= HOUR_S; s++) {
+		int ago_s = HOUR_S - s;
+
+		in->at.end = t.backlog + s * t.arrives;
+		offset_series_add(&in->past->ends, &arena, AGO(ago_s), in->at.end);
+		if (ago_s < t.stopped_s || (ago_s - t.stopped_s) % t.commits_every_s != 0)
+			continue;
+		in->at.committed = MIN(s * t.reads, in->at.end);
+		offset_series_add(&in->past->commits, &arena, AGO(ago_s), in->at.committed);
+	}
+	in->lag = lag_of_partition(in->at);
+	in->unread = &unread[partition];
+	unread[partition] = (struct peek_target){.state = PEEK_FOUND,
+						 .found_count = 1,
+						 .first_offset = in->at.committed,
+						 .timestamp = AGO(t.age_s)};
+}
+
+static const struct traffic keeping_up = {0, 10, 10, 5, 3, 3};
+static const struct traffic slow = {0, 50, 10, 5, 3, 2880};
+static const struct traffic catching_up = {900000, 10, 50, 5, 3, 20 * HOUR_S};
+static const struct traffic stopped = {0, 10, 10, 5, 240, 240};
+static const struct traffic rare = {0, 10, 10, 300, 240, 240};
+
+/* In the order of joining. With `left_s` 0, it is still a member. */
+static struct membership *join(const char *name, int joined_s, int left_s)
+{
+	struct membership *m = arena_alloc(&arena, sizeof(*m));
+
+	*m = (struct membership){.id = str_of(name),
+				 .client_id = str_of(name),
+				 .host = STR_LIT("/h"),
+				 .joined_ms = AGO(joined_s),
+				 .left_ms = left_s ? AGO(left_s) : 0,
+				 .poll_interval_ms = 300000,
+				 .older = g.timeline.memberships};
+	g.timeline.memberships = m;
+	g.timeline.rebalanced_ms = MAX(m->joined_ms, m->left_ms);
+	return m;
+}
+
+/* The causes that all rules warn of must be exactly these, each followed by a space. Returns the
+ * last finding, of any severity. */
+static struct finding expect(const char *warnings)
+{
+	const struct facts facts = {.now_ms = NOW_MS, .group = &g};
+	struct finding *found;
+	const char *causes = "";
+
+	inputs[0].assignee = inputs[1].assignee = NULL;
+	group_progress_assign(&g, &arena);
+	for (size_t i = 0; i < g.assignee_count; i++)
+		assignee_measure(&g.assignees[i]);
+
+	size_t count = diagnose(&facts, &arena, &found);
+
+	for (size_t i = 0; i < count; i++)
+		if (found[i].severity == SEVERITY_WARN)
+			causes = arena_printf(&arena, "%s%s ", causes, found[i].rule->cause);
+	assert_string_equal(causes, warnings);
+	return count > 0 ? found[count - 1] : (struct finding){0};
+}
+
+static void a_crash_loop_is_not_a_deployment(void **state UNUSED)
+{
+	play(1, rare);
+	join("a", 3000, 60);
+	join("b", 3000, 30);
+	join("a", 55, 0);
+	join("b", 25, 0);
+	expect("");
+	restart();
+	play(1, stopped);
+	for (int s = 200; s > 0; s -= 50)
+		join("b", s, s - 2);
+	assert_string_equal(expect("crash-loop ").command,
+			    "kavka groups reset --group g --topic t:1 --to-offset 33601 --dry-run");
+}
+
+static void a_stuck_member_is_not_one_that_commits_rarely(void **state UNUSED)
+{
+	play(0, rare);
+	assert_null(expect("").message);
+	play(1, stopped);
+	assert_non_null(strstr(expect("stuck-member ").message, "b at h is stuck"));
+	/* It may commit every 50 records. */
+	inputs[1].lag.known = 49;
+	expect("");
+	inputs[1].lag.known = 2400;
+	/* A lag of markers. */
+	unread[1] = (struct peek_target){.state = PEEK_AT_END};
+	expect("");
+}
+
+static void a_stuck_member_is_not_one_that_restarts_or_drains(void **state UNUSED)
+{
+	play(1, (struct traffic){0, 10, 10, 5, 44, 44});
+	expect("");
+	restart();
+	g.view.member_count = 1;
+	members[0].assignment_count = 2;
+	play(0, catching_up);
+	play(1, stopped);
+	expect("");
+	/* With nothing else to do, it should have turned to the other partition. */
+	unread[0].timestamp = AGO(3);
+	expect("stuck-member ");
+}
+
+static void a_short_timeline_proves_no_stall(void **state UNUSED)
+{
+	play(1, (struct traffic){1000, 0, 0, 5, 0, DAY_S});
+	expect("stuck-member ");
+	g.timeline.from_ms = AGO(3);
+	assert_null(expect("").message);
+	/* Half a minute is long for a program that commits every five seconds. */
+	g.timeline.from_ms = AGO(30);
+	expect("");
+	play(0, keeping_up);
+	expect("stuck-member ");
+}
+
+static void rejoining_is_not_repeated_rolling_restarts(void **state UNUSED)
+{
+	play(0, keeping_up);
+	for (int s = 300; s > 0; s -= 30)
+		join("same", s, MAX(s - 58, 0));
+	expect("");
+	restart();
+	join("a", 3000, 0);
+	for (int s = 90; s > 0; s -= 30)
+		join("b", s, s - 20);
+	assert_non_null(strstr(expect("rejoining-member ").message, "b at h"));
+	/* It is over. */
+	g.timeline.to_ms += GROUP_MINUTES(5);
+	expect("");
+}
+
+static void an_expired_poll_interval_is_not_a_crash(void **state UNUSED)
+{
+	play(1, stopped);
+	for (int s = 120; s > 0; s -= 40)
+		join("b", s, s - 31)->poll_interval_ms = 30000;
+	assert_non_null(strstr(expect("rejoining-member ").message, "max.poll.interval.ms=30000"));
+}
+
+static void slow_is_not_catching_up(void **state UNUSED)
+{
+	play(0, catching_up);
+	expect("");
+	play(1, slow);
+	assert_non_null(strstr(expect("slow-consumers ").message, "b at h is slower"));
+	/* A rebalance pauses everybody. */
+	g.timeline.rebalanced_ms = AGO(15);
+	expect("");
+	g.timeline.rebalanced_ms = 0;
+	g.view.type = GROUP_SHARE;
+	members[0].assignment = members[1].assignment;
+	assert_non_null(strstr(expect("slow-consumers ").message, "the group is slower"));
+}
+
+static void a_hot_key_needs_skew_and_a_growing_lag(void **state UNUSED)
+{
+	play(0, keeping_up);
+	g.sample = (struct lag_sample){.input = inputs,
+				       .record_count = 100,
+				       .top_key = STR_LIT("k\033"),
+				       .top_key_count = 90,
+				       .arrived_count = 900,
+				       .topic_arrived_count = 1000,
+				       .partition_count = 2};
+	assert_null(strchr(expect("").message, '\033'));
+	play(1, slow);
+	g.sample.input = &inputs[1];
+	expect("hot-key slow-consumers ");
+	/* Each partition has one key. */
+	g.sample.arrived_count = 500;
+	expect("slow-consumers ");
+}
+
+static void an_idle_member_is_a_standby_until_the_lag_grows(void **state UNUSED)
+{
+	g.view.member_count = 3;
+	play(0, keeping_up);
+	assert_null(expect("").message);
+	play(1, slow);
+	expect("idle-members slow-consumers ");
+}
+
+static void mixed_subscriptions_warn_only_of_harm(void **state UNUSED)
+{
+	members[1].topics = &topics[1];
+	members[1].assignment_count = 0;
+	play(0, keeping_up);
+	assert_non_null(strstr(expect("").message, "a subscribes to t, but b at h does not"));
+	play(1, stopped);
+	expect("mixed-subscriptions ");
+}
+
+static void a_blocking_transaction_is_not_one_of_a_series(void **state UNUSED)
+{
+	g.txn = (struct open_txn){.id = STR_LIT("x"), .start_ms = AGO(240)};
+	play(0, rare);
+	inputs[0].is_blocked = true;
+	g.blocked = &inputs[0];
+	expect("");
+	play(1, stopped);
+	inputs[1].is_blocked = true;
+	g.blocked = &inputs[1];
+	assert_non_null(strstr(expect("blocking-transaction ").message, "transaction of x"));
+	/* Its records are backdated. */
+	g.txn.start_ms = AGO(2);
+	expect("");
+}
+
+static void a_quota_must_apply_and_be_reached(void **state UNUSED)
+{
+	struct fetch_quota quota = {
+		.has_client = true, .client = STR_LIT("b"), .bytes_per_second = 1000};
+
+	g.quotas = &quota;
+	g.quota_count = 1;
+	g.sample.record_bytes = 100;
+	play(1, slow);
+	expect("consumer-quota ");
+	quota.client = STR_LIT("a");
+	expect("slow-consumers ");
+	quota.client = STR_NULL;
+	expect("consumer-quota ");
+	quota.bytes_per_second = 5000;
+	expect("slow-consumers ");
+	g.quotas = NULL;
+}
+
+static void unread_records_expire_unless_read_in_time(void **state UNUSED)
+{
+	play(0, catching_up);
+	g.expiry = (struct unread_expiry){inputs, GROUP_MINUTES(20 * 60 + 10), 6000,
+					  GROUP_MINUTES(20)};
+	expect("");
+	g.expiry.due_count = 600000;
+	assert_non_null(strstr(expect("unread-expiring ").message, "t-0 in 10m"));
+	restart();
+	play(0, slow);
+	g.sample = (struct lag_sample){
+		.input = inputs, .record_bytes = 10, .retention_bytes = 1500000};
+	expect("unread-expiring slow-consumers ");
+	g.sample.retention_bytes *= 2;
+	expect("slow-consumers ");
+}
+
+static void offsets_of_a_nightly_job_do_not_expire(void **state UNUSED)
+{
+	g.view.member_count = 0;
+	g.offsets_retention_ms = GROUP_MINUTES(7 * 24 * 60);
+	g.timeline.from_ms = AGO(6 * DAY_S + 2 * HOUR_S);
+	g.timeline.rebalanced_ms = AGO(6 * DAY_S + HOUR_S);
+	assert_non_null(strstr(expect("offsets-expiring ").message, "within 23h"));
+	g.timeline.rebalanced_ms = AGO(DAY_S);
+	expect("");
+	/* The consumer protocol counts from the commit. */
+	g.view.type = GROUP_CONSUMER;
+	expect("offsets-expiring ");
+}
+
+static void only_continuing_commits_excuse_an_empty_group(void **state UNUSED)
+{
+	g.view.member_count = 0;
+	play(0, stopped);
+	expect("");
+	assert_false(group_is_advancing(&g));
+	assert_true(group_is_stalled(&g));
+	play(1, rare);
+	expect("");
+	assert_true(group_is_advancing(&g));
+	/* They were those of a member that has left. */
+	g.timeline.rebalanced_ms = AGO(239);
+	assert_false(group_is_advancing(&g));
+}
+
+static void observations_reveal_members_between_them(void **state UNUSED)
+{
+	timeline_observe(&g.timeline, &g.view, NOW_MS);
+	assert_int_equal(g.timeline.rebalanced_ms, 0);
+	g.view.member_count = 1;
+	g.view.epoch++;
+	timeline_observe(&g.timeline, &g.view, NOW_MS + 1);
+	assert_int_equal(g.timeline.memberships->left_ms, NOW_MS + 1);
+	g.view.epoch += 2;
+	timeline_observe(&g.timeline, &g.view, NOW_MS + 2);
+	assert_null(g.timeline.memberships->id.data);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(a_crash_loop_is_not_a_deployment),
+		TEST(a_stuck_member_is_not_one_that_commits_rarely),
+		TEST(a_stuck_member_is_not_one_that_restarts_or_drains),
+		TEST(a_short_timeline_proves_no_stall),
+		TEST(rejoining_is_not_repeated_rolling_restarts),
+		TEST(an_expired_poll_interval_is_not_a_crash),
+		TEST(slow_is_not_catching_up),
+		TEST(a_hot_key_needs_skew_and_a_growing_lag),
+		TEST(an_idle_member_is_a_standby_until_the_lag_grows),
+		TEST(mixed_subscriptions_warn_only_of_harm),
+		TEST(a_blocking_transaction_is_not_one_of_a_series),
+		TEST(a_quota_must_apply_and_be_reached),
+		TEST(unread_records_expire_unless_read_in_time),
+		TEST(offsets_of_a_nightly_job_do_not_expire),
+		TEST(only_continuing_commits_excuse_an_empty_group),
+		TEST(observations_reveal_members_between_them),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
