@@ -24,6 +24,8 @@ MASKS = [
     (r"(?m)^.*(% used|its clock and).*", r"MEASURED \1"),
     # Notes on the objects of concurrent runs.
     (r"(?m)^kavka.*(more items? than the input|share groups, whose).*\n", ""),
+    # doctor sees the wrong passwords, denials and members of concurrent runs.
+    (r'(?m)^.*"cause":"(failing-login|continuing-denial|rebalance-trigger)".*\n', ""),
 ]
 # Members that a failover changes.
 PLACEMENT = r"(?i)leader|isr|elr|replica|broker|controller|observer|size|bytes"

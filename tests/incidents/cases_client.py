@@ -1,0 +1,77 @@
+"""Incidents that only kavka's broker can see, and their healthy look-alikes."""
+
+import time
+
+from table import OF_CLUSTER, OF_GROUP, OF_TOPIC, TOPIC, healthy, incident
+
+OF_BROKER = {"is_kavka_only": True, "needs": "DescribeConfigs on the cluster"}
+
+
+def logged_in(s, password="secret"):
+    return s.producer(bootstrap_servers=s.sasl_address, security_protocol="SASL_PLAINTEXT",
+                      sasl_mechanism="PLAIN", sasl_username="app", sasl_password=password,
+                      client_id="till", reconnect_backoff_max_ms=2000)
+
+
+def start_producers(s, count):
+    """They stay open until the case ends."""
+    producers = []
+    s.callback(producers.clear)
+    for _ in range(count):
+        producers.append(s.producer(client_id="till"))
+        s.write(1, producers[-1])
+    return producers
+
+
+@incident(OF_CLUSTER, "connection-leak", "till", **OF_BROKER)
+def client_leak(s):
+    s.create()
+    leaked = start_producers(s, 110)
+
+    def leak(_):
+        leaked.append(s.producer(client_id="till"))
+        s.write(1, leaked[-1])
+
+    s.repeat(1, leak)
+
+
+@incident(OF_CLUSTER, "failing-login", "till .User:app.*invalid credentials", **OF_BROKER)
+def client_failing_login(s):
+    s.create()
+    s.feed(1, logged_in(s, "outdated"))
+
+
+@incident(OF_TOPIC, "continuing-denial", "till .User:app", **OF_BROKER)
+def client_without_acls(s):
+    s.create()
+    producer = logged_in(s)
+    s.repeat(1, lambda _: producer.list_topics(TOPIC, 60))
+
+
+@incident(OF_TOPIC, "refused-records", "till .*INVALID_RECORD", **OF_BROKER)
+def client_without_keys(s):
+    s.create(cleanup_policy="compact")
+    s.feed(1, s.producer(client_id="till"))
+
+
+@incident(OF_GROUP, "rebalance-trigger", "worker-b .*left", is_info=True, **OF_BROKER)
+def client_leaves_group(s):
+    s.create(2)
+    s.member("worker-a")
+    leaving = s.member("worker-b")
+    s.await_members(2)
+    leaving.stop()
+
+
+@healthy(OF_CLUSTER, is_kavka_only=True)
+def client_fleet_behind_one_address(s):
+    def write_all(_):
+        for producer in fleet:
+            s.write(1, producer)
+
+    s.create()
+    fleet = start_producers(s, 110)
+    write_all(0)
+    s.repeat(1, write_all)
+    end = time.monotonic() + 10
+    return lambda: time.monotonic() > end
