@@ -164,7 +164,7 @@ kavka_folder(broker_zookeeper broker/zookeeper kavka_broker_metadata kavka_net)
 kavka_folder(broker_server broker/server kavka_broker_exporter kavka_broker_zookeeper)
 
 # ---- cmd/cli: the command framework ----------------------------------------------------------
-kavka_folder(cli cmd/cli kavka_cluster kavka_generator kavka_pattern kavka_range kavka_selector
+kavka_folder(cli cmd/cli kavka_diagnosis kavka_generator kavka_pattern kavka_range kavka_selector
 	kavka_tiered kavka_broker_zookeeper)
 add_custom_target(commit BYPRODUCTS ${CMAKE_BINARY_DIR}/generated/commit.h
 	COMMAND ${CMAKE_COMMAND} -DOUTPUT=${CMAKE_BINARY_DIR}/generated/commit.h

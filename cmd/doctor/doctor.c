@@ -24,8 +24,9 @@ static const struct opt doctor_opts[] = {
 	OPTS_CLUSTER,
 	OPTS_PROPERTY,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
-	 .summary = "Check producing to and consuming from this topic",
-	 .help = "Check that this topic can be produced to and consumed from."},
+	 .summary = "Diagnose this topic",
+	 .help = "Check that this topic can be produced to and consumed from, and diagnose its "
+		 "retention, compaction and producers."},
 	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'g', .old = "G",
 	 .complete = COMPLETE_GROUP, .help = "Check this consumer group."},
 	{"observe", OPT_INT, AT(observe_ms), .arg = "duration", .needs = "group", .min = 1000,
@@ -202,11 +203,17 @@ static void doctor_activity(struct doctor *d)
 	d->facts.broker = facts;
 }
 
+static bool doctor_wants_one_screen(const struct doctor *d)
+{
+	return d->is_digest && (d->args->topic || d->args->group) && !output_is_quiet();
+}
+
 static int doctor_check(struct doctor *d, struct err *err)
 {
 	int rc = doctor_security(d, err);
 
-	doctor_user(d);
+	if (!doctor_wants_one_screen(d))
+		doctor_user(d);
 	if (d->args->settings)
 		return rc < 0 ? rc : client_config_check(d->config, err);
 	if (rc < 0) {
@@ -233,8 +240,7 @@ static int doctor_check(struct doctor *d, struct err *err)
 	if (!doctor_metadata(d) || !doctor_listeners(d))
 		return 0;
 	doctor_cluster(d);
-	/* A topic or group that was asked for is reported in full. */
-	finding_digest(d);
+	d->is_one_screen = doctor_wants_one_screen(d);
 	if (d->args->topic)
 		doctor_topic(d, d->args->topic);
 	if (d->args->group)
@@ -247,13 +253,19 @@ static int doctor_check(struct doctor *d, struct err *err)
 
 static int doctor_connect(struct doctor *d, struct err *err)
 {
-	doctor_settings(d);
+	if (!doctor_wants_one_screen(d))
+		doctor_settings(d);
 	d->config = connect_config(&d->args->cluster, CLIENT_ADMIN, err);
 	if (!d->config)
 		return err->code;
 
 	int rc = doctor_check(d, err);
 
+	/* The checks did not get as far as the topic or group, so the settings matter after all. */
+	if (doctor_wants_one_screen(d) && !d->is_one_screen) {
+		doctor_settings(d);
+		doctor_user(d);
+	}
 	client_free(d->client);
 	tls_context_unref(d->tls);
 	client_config_free(d->config);

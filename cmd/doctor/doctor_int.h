@@ -45,6 +45,7 @@ struct doctor {
 	enum output_format format;
 	unsigned counts[LEVEL_COUNT];
 	bool is_digest; /* findings are held back, and grouped by finding_digest() */
+	bool is_one_screen; /* the digest is about a topic or group */
 	struct report_entry *held;
 	size_t held_count, held_cap;
 
@@ -105,7 +106,8 @@ void doctor_partitions(struct doctor *d);
 void doctor_audit(struct doctor *d);
 void doctor_audit_sizes(struct doctor *d);
 /* For a partition without a leader or with a short ISR, after doctor_partitions(). */
-const char *doctor_partition_remedy(struct doctor *d, const struct cluster_partition *p);
+const char *doctor_partition_remedy(struct doctor *d, struct str topic,
+				    const struct cluster_partition *p);
 void doctor_topic(struct doctor *d, const char *name);
 void doctor_group(struct doctor *d, const char *id);
 /* Silent unless the brokers have tiered storage. */

@@ -10,7 +10,9 @@ struct causes {
 	const struct doctor_broker *cut_off; /* a leader that its followers cannot reach */
 	bool has_failed_replica;             /* on a live broker */
 	bool has_lagging_replica;
-	bool needs_election;
+	/* The first partition that has no leader although all its replicas run; null: none. */
+	struct str unelected_topic;
+	int32_t unelected_partition;
 };
 
 struct symptom {
@@ -25,7 +27,8 @@ struct symptoms {
 
 /* ---- Causes and remedies --------------------------------------------------------------------- */
 
-static void causes_add(struct doctor *d, struct causes *c, const struct cluster_partition *p)
+static void causes_add(struct doctor *d, struct causes *c, struct str topic,
+		       const struct cluster_partition *p)
 {
 	const struct doctor_broker *leader = doctor_broker(d, p->state.leader);
 	bool are_all_live = true;
@@ -45,7 +48,11 @@ static void causes_add(struct doctor *d, struct causes *c, const struct cluster_
 			c->has_lagging_replica = true;
 		}
 	}
-	c->needs_election |= are_all_live && partition_state_is_offline(&p->state);
+	if (are_all_live && partition_state_is_offline(&p->state) &&
+	    str_is_null(c->unelected_topic)) {
+		c->unelected_topic = topic;
+		c->unelected_partition = p->index;
+	}
 }
 
 static const char *drain_remedy(struct doctor *d, const char *down)
@@ -59,6 +66,21 @@ static const char *drain_remedy(struct doctor *d, const char *down)
 	if (d->has_leaderless)
 		text_list_add(&steps, "which cannot move partitions without a leader");
 	return steps.text;
+}
+
+/* One look cannot tell this from an election in progress. */
+static const char *election_remedy(struct doctor *d, const struct causes *c)
+{
+	struct finding f = {.arena = &d->run->arena};
+
+	finding_command(&f, &d->facts,
+			"elect --election-type unclean --topic=%s --partition %d --dry-run",
+			quote_word(&f, c->unelected_topic), c->unelected_partition);
+	return arena_printf(f.arena,
+			    "check again, since an election may be in progress; if it persists, no "
+			    "running replica is known to have all committed records, so preview "
+			    "the loss for each partition: %s",
+			    f.command);
 }
 
 static const char *causes_remedy(struct doctor *d, const struct causes *c)
@@ -80,22 +102,20 @@ static const char *causes_remedy(struct doctor *d, const struct causes *c)
 		text_list_add(&steps,
 			      "a running broker has a damaged replica, or lost its disk or files: "
 			      "see its log, kavka log-dirs and kavka repair");
-	if (c->needs_election)
-		text_list_add(
-			&steps,
-			"no running replica is known to have all committed records; to accept "
-			"a loss: kavka elect --election-type unclean --all-topic-partitions");
+	if (!str_is_null(c->unelected_topic))
+		text_list_add(&steps, "%s", election_remedy(d, c));
 	if (c->has_lagging_replica)
 		text_list_add(&steps, "a running follower is catching up, slow or cut off from its "
 				      "leader: kavka wait --in-sync");
 	return steps.count > 0 ? steps.text : NULL;
 }
 
-const char *doctor_partition_remedy(struct doctor *d, const struct cluster_partition *p)
+const char *doctor_partition_remedy(struct doctor *d, struct str topic,
+				    const struct cluster_partition *p)
 {
 	struct causes causes = {0};
 
-	causes_add(d, &causes, p);
+	causes_add(d, &causes, topic, p);
 	return causes_remedy(d, &causes);
 }
 
@@ -174,7 +194,7 @@ static void symptom_add(struct doctor *d, struct symptom *s, struct str topic,
 			const struct cluster_partition *p)
 {
 	tally_add(&s->partitions, &d->run->arena, "%.*s-%d", STR(topic), p->index);
-	causes_add(d, &s->causes, p);
+	causes_add(d, &s->causes, topic, p);
 }
 
 static void symptoms_add(struct doctor *d, struct symptoms *s, struct str topic,
@@ -186,7 +206,7 @@ static void symptoms_add(struct doctor *d, struct symptoms *s, struct str topic,
 		if (!doctor_broker(d, intended.items[i]))
 			d->stranded_factor_max = MAX(d->stranded_factor_max, intended.count);
 	d->has_leaderless |= partition_state_is_offline(&p->state);
-	causes_add(d, &s->all, p);
+	causes_add(d, &s->all, topic, p);
 	if (partition_state_is_offline(&p->state))
 		symptom_add(d, &s->leaderless, topic, p);
 	else if (partition_state_is_under_replicated(&p->state))

@@ -1,4 +1,4 @@
-#include "cmd/doctor/doctor_int.h"
+#include "cmd/doctor/report.h"
 
 #include "base/mem.h"
 #include "base/text_list.h"
@@ -13,13 +13,6 @@
 /* Of findings that differ only in their subject and text, a digest shows so many. */
 #define DIGEST_ALIKE_MAX 3
 
-struct report_entry {
-	enum level level;
-	const char *check, *subject, *text, *remedy;
-	const struct finding *cause; /* NULL: the result of a check */
-	bool is_shown;
-};
-
 static const struct {
 	const char *text, *json;
 	enum tone tone;
@@ -32,11 +25,16 @@ static const struct {
 
 static const char *const certainties[] = {[CAUSE_LIKELY] = "likely", [CAUSE_PROVEN] = "proven"};
 
+void report_print_level(enum level level)
+{
+	print_text("%s%s%s  ", tone_on(levels[level].tone), levels[level].text, tone_off());
+}
+
 static void finding_print(enum level level, const char *check, const char *subject,
 			  const char *text)
 {
-	print_text("%s%s%s  %-10s  %s: %s\n", tone_on(levels[level].tone), levels[level].text,
-		   tone_off(), check, subject, text);
+	report_print_level(level);
+	print_text("%-10s  %s: %s\n", check, subject, text);
 }
 
 static void remedy_print(const char *remedy)
@@ -243,11 +241,15 @@ void finding_digest(struct doctor *d)
 	d->is_digest = false;
 	if (!d->held)
 		return;
-	digest_causes(d, LEVEL_FAIL, false);
-	digest_causes(d, LEVEL_WARN, false);
-	digest_causes(d, LEVEL_INFO, true);
-	digest_causes(d, LEVEL_INFO, false);
-	digest_passed(d);
+	if (d->is_one_screen) {
+		screen_print(d->held, d->held_count, &d->run->arena);
+	} else {
+		digest_causes(d, LEVEL_FAIL, false);
+		digest_causes(d, LEVEL_WARN, false);
+		digest_causes(d, LEVEL_INFO, true);
+		digest_causes(d, LEVEL_INFO, false);
+		digest_passed(d);
+	}
 	free(d->held);
 	d->held = NULL;
 }

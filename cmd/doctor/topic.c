@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/text_list.h"
 #include "client/admin/rights.h"
+#include "diagnosis/topic_facts.h"
 #include "wire/batch.h"
 
 #include <inttypes.h>
@@ -38,14 +39,16 @@ static void check_partition(struct doctor *d, const char *name,
 	const struct doctor_broker *leader = doctor_broker(d, p->leader);
 
 	if (partition_state_is_offline(p))
-		finding(d, LEVEL_FAIL, "topic", subject, doctor_partition_remedy(d, partition),
+		finding(d, LEVEL_FAIL, "topic", subject,
+			doctor_partition_remedy(d, str_of(name), partition),
 			"no leader: it can be neither written nor read (replicas %s, in sync %s)",
 			replicas, isr);
 	else if (!leader || !leader->is_reachable)
 		finding(d, LEVEL_FAIL, "topic", subject, "see the findings of that broker above",
 			"its leader, broker %d, cannot be reached from here", p->leader);
 	else if (partition_state_is_under_min_isr(p))
-		finding(d, LEVEL_FAIL, "topic", subject, doctor_partition_remedy(d, partition),
+		finding(d, LEVEL_FAIL, "topic", subject,
+			doctor_partition_remedy(d, str_of(name), partition),
 			"acks=all is refused: %d in sync (%s of %s), min.insync.replicas is "
 			"%" PRId64,
 			p->isr.count, isr, replicas, min_isr);
@@ -69,6 +72,18 @@ static void check_partition(struct doctor *d, const char *name,
 			isr, replicas, min_isr);
 }
 
+/* Stands for the lines of check_partition() on one screen. */
+static void summarize_partitions(struct doctor *d, const char *name, const struct cluster_topic *t)
+{
+	int32_t healthy = 0;
+
+	for (int32_t i = 0; i < t->partition_count; i++)
+		healthy += !partition_state_is_offline(&t->partitions[i].state) &&
+			   !partition_state_is_under_replicated(&t->partitions[i].state);
+	finding(d, healthy == t->partition_count ? LEVEL_OK : LEVEL_INFO, "state", name, NULL,
+		"%d of %d partitions with a leader and in sync", healthy, t->partition_count);
+}
+
 static void check_sizes(struct doctor *d, const char *name,
 			const struct describe_configs_response_result *configs)
 {
@@ -78,7 +93,7 @@ static void check_sizes(struct doctor *d, const char *name,
 	if (max < 0)
 		return;
 	if (max < ours)
-		finding(d, LEVEL_WARN, "topic", name,
+		finding(d, LEVEL_INFO, "topic", name,
 			"a producer with larger batches gets MESSAGE_TOO_LARGE: lower its "
 			"max.request.size and batch.size, or raise max.message.bytes",
 			"max.message.bytes is %" PRId64 ", below the %" PRId64
@@ -115,8 +130,9 @@ static void check_future(struct doctor *d, const char *name, int32_t partitions)
 
 /* ---- Writing and reading ------------------------------------------------------------------ */
 
-/* Only advice, since most principals are meant to either produce or consume. */
-static void check_access(struct doctor *d, const char *name)
+/* Only advice, since most principals are meant to either produce or consume. Returns false if
+ * Read is denied. */
+static bool check_access(struct doctor *d, const char *name)
 {
 	static const char *const consequences[ACL_OPERATION_COUNT] = {
 		[ACL_READ] = "this login cannot consume",
@@ -133,7 +149,7 @@ static void check_access(struct doctor *d, const char *name)
 			rights_need(&rights, ACL_TOPIC, str_of(name), op);
 	if (rights_ask(&rights, d->client, &err) < 0) {
 		finding(d, LEVEL_INFO, "access", name, NULL, "not checked: %s", err_message(&err));
-		return;
+		return true;
 	}
 	for (enum acl_operation op = ACL_READ; op < ACL_OPERATION_COUNT; op++) {
 		enum right_verdict verdict;
@@ -155,6 +171,7 @@ static void check_access(struct doctor *d, const char *name)
 	}
 	if (allowed.count > 0)
 		finding(d, LEVEL_OK, "access", name, NULL, "allowed: %s", allowed.text);
+	return rights_verdict(&rights, ACL_TOPIC, str_of(name), ACL_READ) != RIGHT_DENIED;
 }
 
 static int probe_write(struct doctor *d, const struct metadata_response_topic *topic,
@@ -335,7 +352,12 @@ void doctor_topic(struct doctor *d, const char *name)
 		check_partition(d, name, &known->partitions[i]);
 	check_sizes(d, name, configs);
 	check_future(d, name, topic->partitions_count);
-	check_access(d, name);
+
+	bool may_read = check_access(d, name);
+
+	d->facts.topic = topic_facts_read(&d->inquiry, r, may_read);
+	if (d->is_one_screen && known)
+		summarize_partitions(d, name, known);
 	if (d->args->probe)
 		check_probe(d, name, topic);
 }

@@ -43,7 +43,7 @@ void inquiry_end(struct inquiry *q);
 /* Adds a gap, such as "the commit history" for "needs Read on topic __consumer_offsets". Borrows
  * both for as long as the arena lives. */
 void inquiry_gap(struct inquiry *q, const char *what, const char *reason);
-/* The same for a failed request. `permission`, such as "Read on topic orders", explains a denial. */
+/* For a failed request. `permission`, such as "Read on topic orders", explains a denial. */
 void inquiry_failed(struct inquiry *q, const char *what, const struct err *err,
 		    const char *permission);
 

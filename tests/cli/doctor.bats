@@ -231,3 +231,22 @@ is_seen_advancing()
 	expect 1
 	finds "no broker is configured" "specify a broker"
 }
+
+@test "doctor: a topic's cause comes first on one screen, with a remedy that can be pasted" {
+	local now=$((EPOCHSECONDS * 1000))
+
+	"$KAVKA_BIN" topics create "$T" -b "$BROKER" -p 40 --config retention.ms=3600000 --wait
+	printf '{"partition":7,"value":"private","timestamp":%s}\n' $((now - 300000000)) "$now" |
+		"$KAVKA_BIN" producer "$T" -b "$BROKER" --input json
+	NO_COLOR=1 script -qec "'$KAVKA_BIN' doctor -b $BROKER --timeout 20000 -t $T" /dev/null \
+		</dev/null | tr -d '\r' >screen
+	run cat screen
+	[[ "${lines[0]}" == "WARN  $T-7: the oldest record is 3d old"* && "$output" != *private* ]]
+	out_has "40 of 40 partitions"
+	[ "${#lines[@]}" -lt 24 ]
+	[ "$(wc -L <screen)" -le 80 ]
+	doctor "$BROKER" -t "$T" --json | jq -es 'map(select(.cause == "retention-active-segment"))[0] |
+		.certainty == "likely" and .evidence.partition == 7'
+	run -0 bash -c "$(sed -n '/^ *kavka configs set/,/--bootstrap-server/p' screen | sed "1s|kavka|'$KAVKA_BIN'|")"
+	out_has "Completed updating config"
+}

@@ -1,10 +1,12 @@
 /* The manual's option lists, as mdoc(7). */
 #include "cmd/cli/command.h"
+#include "cmd/cli/help/man.h"
 #include "cmd/cli/help/opt_sections.h"
 #include "cmd/cli/verb.h"
 
 #include "base/buf.h"
 #include "config/config.h"
+#include "diagnosis/diagnosis.h"
 #include "output/print.h"
 
 #include <ctype.h>
@@ -302,6 +304,27 @@ void man_write_metrics(struct out *out)
 		out_byte(out, '\n');
 	}
 	out_text(out, ".El\n");
+}
+
+void man_write_causes(struct out *out)
+{
+	static const char *const titles[SCOPE_COUNT] = {
+		[SCOPE_GROUP] = "Causes in groups",
+		[SCOPE_TOPIC] = "Causes in topics",
+		[SCOPE_BROKER] = "Causes that only kavka's brokers report",
+	};
+
+	for (const struct rule *rule = diagnosis_rules; rule->judge; rule++) {
+		if (rule == diagnosis_rules || rule[-1].scope != rule->scope)
+			out_printf(out, ".Ss %s\n.Bl -tag -width Ds\n", titles[rule->scope]);
+		out_printf(out, ".It Cm %s\n", rule->cause);
+		man_sentences(out, rule->symptom);
+		out_byte(out, '\n');
+		man_sentences(out, rule->explanation);
+		out_byte(out, '\n');
+		if (!rule[1].judge || rule[1].scope != rule->scope)
+			out_text(out, ".El\n");
+	}
 }
 
 /* A line of text, folded at blanks. No line begins with what would make it a request. */

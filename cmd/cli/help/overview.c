@@ -2,6 +2,7 @@
 #include "cmd/cli/command.h"
 #include "cmd/cli/old_names.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/help/man.h"
 #include "cmd/cli/verb.h"
 
 #include "base/buf.h"
@@ -303,6 +304,8 @@ static int help_make(struct run *run, const struct help_args *args, struct out *
 	} else {
 		fills[0].mark = "@OPTIONS@\n";
 		man_write_options(text, c);
+		fills[1].mark = "@CAUSES@\n";
+		man_write_causes(pages);
 	}
 	return help_fill(run, args->template, fills, ARRAY_LEN(fills), true);
 }

@@ -96,7 +96,7 @@ struct peek {
 
 	size_t finished_count; /* targets that are no longer pending */
 	size_t fetched_bytes;
-	bool is_full;          /* it has stopped at PEEK_KEPT_BYTES_MAX */
+	bool is_full; /* it has stopped at PEEK_KEPT_BYTES_MAX */
 
 	/* private */
 	struct admin_batch round;

@@ -77,7 +77,8 @@ static void test_partitions(void **state)
 	assert_finds(1, 4, 3, 1, LEVEL_WARN,
 		     "broker 4: it has replicas, but is offline");
 	/* Only a broker that is down is to be started. */
-	assert_finds(-1, 3, 0, 2, LEVEL_FAIL, "-> no running replica is known to have all");
+	assert_finds(-1, 3, 0, 2, LEVEL_FAIL, "-> check again");
+	assert_finds(-1, 3, 0, 2, LEVEL_FAIL, "unclean --topic=orders --partition 0 --dry-run\n");
 	assert_finds(-1, 4, 0, 2, LEVEL_FAIL, "-> start broker 4,");
 	assert_finds(-1, 4, 0, 2, LEVEL_FAIL, "cannot move partitions without a leader");
 	assert_finds(1, 4, 3, 2, LEVEL_WARN, "add 1 broker, then kavka reassign --drain 4\n");

@@ -1,0 +1,25 @@
+/* What the rules about topics share. */
+#ifndef KAVKA_DIAGNOSIS_TOPIC_RULES_H
+#define KAVKA_DIAGNOSIS_TOPIC_RULES_H
+
+#include "diagnosis/diagnosis.h"
+#include "diagnosis/topic_facts.h"
+
+#define MINUTE_MS INT64_C(60000)
+#define HOUR_MS (60 * MINUTE_MS)
+#define DAY_MS (24 * HOUR_MS)
+
+/* How strongly a log shows a symptom; not at all if it is 0 or less. */
+typedef int64_t log_score_fn(const struct facts *facts, const struct log_facts *log);
+
+/* The log with the highest score, or NULL. Makes it the finding's subject, "orders-3 (and 2 more)",
+ * and adds it to the evidence. */
+const struct log_facts *topic_worst_log(const struct facts *facts, struct finding *f,
+					log_score_fn *score);
+/* Sets the command that changes a config of the topic: "segment.ms=1h". */
+void topic_remedy_set(const struct facts *facts, struct finding *f, const char *arguments);
+
+/* The age of the log's open transaction, unless it is one of a series of short ones. */
+log_score_fn log_transaction_age_ms;
+
+#endif

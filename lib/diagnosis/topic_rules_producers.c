@@ -1,0 +1,216 @@
+/* What a topic's log shows about its producers. */
+#include "diagnosis/topic_rules.h"
+
+#include "client/producer/key_partition.h"
+
+#include <inttypes.h>
+
+/* The defaults of transaction.timeout.ms and transaction.max.timeout.ms. */
+#define TRANSACTION_LONG_MS MINUTE_MS
+#define TRANSACTION_TIMEOUT_MAX_MS (15 * MINUTE_MS)
+#define TRANSACTION_SHORT_MS 10000
+
+#define ONE_RECORD_PRODUCERS_MIN 100
+#define ONE_RECORD_PRODUCERS_PERCENT 90
+
+/* A partitioner is in use if the odds against its matches being chance are this high. */
+#define PARTITIONER_ODDS_MIN 1000
+#define PARTITIONER_KEYS_MIN 3
+#define UNEXPLAINED_KEYS_PERCENT 5
+
+/* ---- An open transaction --------------------------------------------------------------------- */
+
+static int64_t since_ms(const struct facts *facts, int64_t timestamp)
+{
+	return timestamp < 0 || timestamp > facts->now_ms ? 0 : facts->now_ms - timestamp;
+}
+
+int64_t log_transaction_age_ms(const struct facts *facts, const struct log_facts *log)
+{
+	if (!log->txn)
+		return 0;
+
+	/* For a hanging transaction, the coordinator reports a later one or none. */
+	int64_t age_ms =
+		MAX(since_ms(facts, log->txn->start_ms), since_ms(facts, log->txn->last_timestamp));
+
+	return age_ms > TRANSACTION_SHORT_MS ? age_ms : 0;
+}
+
+/* A long transaction keeps writing, and a backfill has old timestamps in short transactions. */
+static bool transaction_is_abandoned(const struct facts *facts, const struct log_facts *log)
+{
+	int64_t silent_ms = since_ms(facts, log->txn->last_timestamp);
+
+	if (log->txn->start_ms < 0)
+		return silent_ms - since_ms(facts, log->max_timestamp) > TRANSACTION_TIMEOUT_MAX_MS;
+	return MIN(silent_ms, since_ms(facts, log->txn->start_ms)) > TRANSACTION_LONG_MS;
+}
+
+void rule_transaction_blocks_log(const struct facts *facts, struct finding *f)
+{
+	const struct log_facts *log = topic_worst_log(facts, f, log_transaction_age_ms);
+
+	if (!log)
+		return;
+
+	const struct open_txn *txn = log->txn;
+	const char *owner = arena_printf(f->arena, "producer id %" PRId64, txn->producer_id);
+	bool has_start = txn->start_ms >= 0;
+
+	if (!str_is_null(txn->id))
+		owner = quote_name(f, txn->id);
+	finding_state(
+		f, transaction_is_abandoned(facts, log) ? SEVERITY_WARN : SEVERITY_INFO,
+		CAUSE_PROVEN, f->subject,
+		"the open transaction of %s, %s %s ago, stops %sread_committed consumers at "
+		"offset %" PRId64 ", %s before the end",
+		owner, has_start ? "begun" : "last written to",
+		quote_duration(f, since_ms(facts, has_start ? txn->start_ms : txn->last_timestamp)),
+		facts->topic->policy.compacts ? "compaction and " : "", txn->first_offset,
+		quote_count(f, log->end_offset - txn->first_offset));
+	if (has_start) {
+		finding_advise(f, "it is aborted when that producer restarts, or after %s",
+			       quote_duration(f, txn->timeout_ms));
+		finding_command(f, facts, "transactions describe --transactional-id=%s",
+				quote_word(f, txn->id));
+		evidence_int(f, "startTimestamp", txn->start_ms);
+	} else {
+		finding_advise(f, "check whether a coordinator will complete it");
+		finding_command(f, facts, "transactions find-hanging --topic=%s --partition %d",
+				quote_word(f, facts->topic->name), log->partition);
+	}
+	evidence_text(f, "transactionalId", txn->id);
+	evidence_int(f, "producerId", txn->producer_id);
+	evidence_int(f, "offset", txn->first_offset);
+	evidence_int(f, "endOffset", log->end_offset);
+}
+
+/* ---- A producer for each record -------------------------------------------------------------- */
+
+static int64_t log_leaked_producers(const struct facts *facts UNUSED, const struct log_facts *log)
+{
+	int64_t count = log->one_record_producer_count;
+
+	if (count < ONE_RECORD_PRODUCERS_MIN ||
+	    100 * count < ONE_RECORD_PRODUCERS_PERCENT * log->producer_count)
+		return 0;
+	return count;
+}
+
+void rule_producer_per_record(const struct facts *facts, struct finding *f)
+{
+	const struct log_facts *log = topic_worst_log(facts, f, log_leaked_producers);
+
+	if (!log)
+		return;
+	finding_state(f, SEVERITY_WARN, CAUSE_LIKELY, f->subject,
+		      "%s of %s producer ids wrote a single record: an application creates a "
+		      "producer for each record, and brokers keep every id in memory",
+		      quote_count(f, log->one_record_producer_count),
+		      quote_count(f, log->producer_count));
+	finding_advise(f,
+		       "reuse one producer, or set enable.idempotence=false in short-lived ones");
+	evidence_int(f, "producers", log->producer_count);
+	evidence_int(f, "oneRecordProducers", log->one_record_producer_count);
+}
+
+/* ---- Different partitioners ------------------------------------------------------------------ */
+
+static const struct partitioner {
+	enum key_partitioner id;
+	const char *name;
+	const char *advice; /* makes it agree with those before it */
+} partitioners[] = {
+	{KEY_PARTITIONER_JAVA, "murmur2 (Java)", NULL},
+	{KEY_PARTITIONER_SARAMA, "FNV-1a (Sarama)",
+	 "give the Sarama producers a murmur2 partitioner"},
+	{KEY_PARTITIONER_LIBRDKAFKA, "CRC-32 (librdkafka)",
+	 "give the librdkafka producers the other hash: partitioner=murmur2_random or "
+	 "fnv1a_random"},
+};
+
+/* The distinct keys of each partition, by which of two partitioners would have put them there. */
+struct placement {
+	int64_t only_first, only_second, neither;
+	const struct sampled_key *split; /* a key that each has put into another partition */
+};
+
+static struct placement placement_of(const struct topic_facts *t, enum key_partitioner first,
+				     enum key_partitioner second)
+{
+	const struct sampled_key *previous = NULL;
+	struct placement p = {0};
+
+	for (size_t i = 0; i < t->key_count; i++) {
+		const struct sampled_key *k = &t->keys[i];
+		bool is_same_key = previous && str_eq(k->key, previous->key);
+
+		if (!k->is_recent || (is_same_key && k->partition == previous->partition))
+			continue;
+
+		int32_t a = key_partition(first, k->key, t->partition_count);
+		int32_t b = key_partition(second, k->key, t->partition_count);
+
+		p.only_first += k->partition == a && a != b;
+		p.only_second += k->partition == b && a != b;
+		p.neither += k->partition != a && k->partition != b;
+		if (!p.split && is_same_key && previous->partition == MIN(a, b) &&
+		    k->partition == MAX(a, b))
+			p.split = k;
+		previous = k;
+	}
+	return p;
+}
+
+/* A key that was placed otherwise, by a custom partitioner or before partitions were added, matches
+ * a hash once in `partition_count` times. At least as many such keys then match neither. */
+static bool placement_is_mixed(const struct placement *p, int32_t partition_count)
+{
+	int64_t fewer = MIN(p->only_first, p->only_second), odds = 1;
+
+	for (int64_t i = 0; i < fewer && odds < PARTITIONER_ODDS_MIN; i++)
+		odds *= partition_count;
+	return fewer >= PARTITIONER_KEYS_MIN && odds >= PARTITIONER_ODDS_MIN &&
+	       100 * p->neither <= UNEXPLAINED_KEYS_PERCENT * fewer;
+}
+
+static void judge_partitioners(const struct topic_facts *t, const struct partitioner *first,
+			       const struct partitioner *second, struct finding *f)
+{
+	struct placement p = placement_of(t, first->id, second->id);
+	const char *effect = "so a key that both write loses its order";
+
+	if (!placement_is_mixed(&p, t->partition_count))
+		return;
+
+	/* Producers that share no key do no harm. */
+	bool is_harmless = !p.split && t->sampled_log_count == t->log_count;
+
+	if (p.split) {
+		effect = arena_printf(f->arena, "so key %s is in partitions %d and %d",
+				      quote_key(f, p.split->key),
+				      key_partition(first->id, p.split->key, t->partition_count),
+				      key_partition(second->id, p.split->key, t->partition_count));
+		evidence_text(f, "key", p.split->key);
+	}
+	finding_state(f, is_harmless ? SEVERITY_INFO : SEVERITY_WARN,
+		      p.split ? CAUSE_PROVEN : CAUSE_LIKELY, quote_name(f, t->name),
+		      "producers use different partitioners: %s recent keys match only %s and %s "
+		      "only %s, %s",
+		      quote_count(f, p.only_first), first->name, quote_count(f, p.only_second),
+		      second->name, effect);
+	finding_advise(f, "%s", second->advice);
+	evidence_text(f, "topic", t->name);
+	evidence_text(f, "partitioner", str_of(first->name));
+	evidence_int(f, "keys", p.only_first);
+	evidence_text(f, "otherPartitioner", str_of(second->name));
+	evidence_int(f, "otherKeys", p.only_second);
+}
+
+void rule_mixed_partitioners(const struct facts *facts, struct finding *f)
+{
+	for (size_t a = 0; a < ARRAY_LEN(partitioners); a++)
+		for (size_t b = a + 1; b < ARRAY_LEN(partitioners) && !f->message; b++)
+			judge_partitioners(facts->topic, &partitioners[a], &partitioners[b], f);
+}
