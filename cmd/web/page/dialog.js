@@ -202,8 +202,9 @@ function modal(form, closed) {
 	return dialog;
 }
 
-/* A dialog that only shows something. */
+/* A dialog that only shows something. Returns a signal that is aborted when it is closed. */
 export function openNotice(title, ...content) {
+	const closed = new AbortController();
 	const dialog = modal(
 		el(
 			"form",
@@ -214,7 +215,9 @@ export function openNotice(title, ...content) {
 				el("button.main", { type: "button", click: () => dialog.close() }, "Close"),
 			),
 		),
+		() => closed.abort(),
 	);
 
 	dialog.showModal();
+	return closed.signal;
 }

@@ -1,6 +1,7 @@
 /* Consumer groups: their members, assignments and lag. */
 import { charts } from "./chart.js";
 import { el, linkTo, setText, showEach } from "./dom.js";
+import { diagnoseButton } from "./diagnosis.js";
 import { openDialog, timeInput } from "./dialog.js";
 import { changeProps } from "./protect.js";
 import { about, absentGroupText, cluster } from "./server.js";
@@ -287,6 +288,7 @@ function oneGroup(group) {
 				el(
 					"div.buttons",
 					{ hidden: !about.owner },
+					diagnoseButton("group", group),
 					el("button.quiet", changeProps(() => deleteGroup(group)), "Delete"),
 					el(
 						"button.main",

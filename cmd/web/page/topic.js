@@ -1,6 +1,7 @@
 /* One topic: its partitions, its log, its records, its configs. */
 import { charts } from "./chart.js";
 import { address, el, linkTo, setAttribute, setText, showEach } from "./dom.js";
+import { diagnoseButton } from "./diagnosis.js";
 import { openDialog } from "./dialog.js";
 import { lagOf } from "./groups.js";
 import { logPart } from "./log.js";
@@ -265,6 +266,7 @@ export function topicView({ words: [topic, which = ""], query }) {
 				el(
 					"div.buttons",
 					{ hidden: !about.owner },
+					diagnoseButton("topic", topic),
 					button("Delete", () => deleteTopic(topic)),
 					button("Add partitions", () => addPartitions(topic)),
 					button("Write a record", () => writeRecord(topic), "main"),

@@ -1,0 +1,59 @@
+/* The Diagnose button: the findings of `kavka doctor` about a topic or group, on request. */
+import { openNotice } from "./dialog.js";
+import { el } from "./dom.js";
+import { shellLine, shellRun } from "./shell.js";
+
+/* A check may fail for each of thousands of partitions. */
+const FINDINGS_MAX = 30;
+const LEVELS = ["FAIL", "WARN", "INFO", "OK"];
+
+const rank = ({ status, cause }) => 2 * LEVELS.indexOf(status) + (cause ? 0 : 1);
+
+function findingNode({ status, subject, message, certainty, remedy, command }) {
+	const advice = command ? remedy.slice(0, -command.length) : remedy;
+
+	return el(
+		"div.same",
+		el(
+			{ FAIL: "p.error", WARN: "p.note" }[status] ?? "p",
+			el("strong", `${status} ${subject}: `),
+			certainty ? `${message} (${certainty})` : message,
+		),
+		advice && el("small", advice),
+		command && shellLine(command).node,
+	);
+}
+
+function report(findings) {
+	const passed = findings.filter(({ status }) => status === "OK").length;
+	const notable = findings
+		.filter(({ status, check }) => status !== "OK" || check === "group")
+		.sort((a, b) => rank(a) - rank(b));
+	const omitted = notable.splice(FINDINGS_MAX).length;
+
+	return [
+		...notable.map(findingNode),
+		el("p", omitted > 0 && `${omitted} more findings are not shown. `, `${passed} checks passed.`),
+	];
+}
+
+async function diagnose(kind, name) {
+	const result = el("div.findings", { role: "status" }, el("p", "Diagnosing…"));
+	const closed = openNotice(`Diagnosis of ${name}`, result);
+
+	try {
+		const { output } = await shellRun({ command: "doctor", options: { [kind]: name } }, closed);
+
+		result.replaceChildren(...report(output));
+	} catch (problem) {
+		/* A failed check is also an exit status. */
+		if (problem.output?.some(({ status }) => status === "FAIL"))
+			result.replaceChildren(...report(problem.output));
+		else result.replaceChildren(el("p.error", problem.message));
+	}
+}
+
+/* `kind` is "topic" or "group". */
+export function diagnoseButton(kind, name) {
+	return el("button.quiet", { click: () => diagnose(kind, name) }, "Diagnose");
+}
