@@ -102,6 +102,14 @@ static const struct opt topics_opts[] = {
 	 .summary = "Only topics idle for this long",
 	 .help = "Only the topics that are known to have had no write for this long, such as 30d. "
 		 "On a terminal, implies --activity."},
+	{"include-emptied", OPT_FLAG, AT(include_emptied), .flags = OPT_OWN | OPT_NEEDS_VERB,
+	 .needs = "idle", .summary = "With --idle: also emptied topics",
+	 .help = "With --idle, count a partition as idle if retention or a purge has removed all "
+		 "its records, although they may have been recent."},
+	{"sort", OPT_STRING, AT(sort), .arg = "key", .flags = OPT_OWN | OPT_NEEDS_VERB,
+	 .complete = COMPLETE_WORDS, .words = "name size", .summary = "Sort by name or size",
+	 .help = "Sort by name (the default) or by size, the largest first, including the remote "
+		 "size. Sorting by size implies --sizes."},
 	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .help = "Only validate or show what would be done."},
 	{"yes", OPT_FLAG, AT(yes), .flags = OPT_OWN,
@@ -120,7 +128,7 @@ static const struct opt topics_opts[] = {
 static const struct command *const topics_verbs[] = {
 	VERB("list", .also = "ls get", .flag = "list", .act = topics_list, .is_read_only = true,
 	     .object = "topic", .words = "[topic ...]", .summary = "list topics",
-	     .options = "sizes activity idle exclude-internal",
+	     .options = "sizes sort activity idle include-emptied exclude-internal",
 	     .ignores = "topic-id " PAGE_SIZE_OPT,
 	     .examples = EXAMPLES(
 		     {"kavka topics list", "list all topic names"},
@@ -190,7 +198,7 @@ static const struct opt_group topics_opt_groups[] = {
 	{"Topics", "topic list describe create delete alter analyze"},
 	{"Creating and altering",
 	 "partitions replication-factor config if-not-exists replica-assignment wait dry-run"},
-	{"Listing", "activity idle"},
+	{"Listing", "sort activity idle include-emptied"},
 	{"Describing",
 	 "under-replicated-partitions unavailable-partitions under-min-isr-partitions "
 	 "at-min-isr-partitions topics-with-overrides sizes exclude-internal topic-id "
@@ -382,6 +390,14 @@ static int topics_exit_code(const struct topics *t)
 	return t->done_count > 0 ? EXIT_PARTIAL : help_exit_code(t->run, &t->failed);
 }
 
+static int topics_parse_sort(const char *key, bool *by_size, struct err *err)
+{
+	*by_size = strcmp(key, "size") == 0;
+	if (!*by_size && strcmp(key, "name") != 0)
+		return err_set(err, E_USAGE, "--sort: expected name or size, not '%s'", key);
+	return 0;
+}
+
 /* A bare number would be milliseconds, and make nearly every topic idle. */
 static int topics_parse_idle(const char *text, int64_t *idle_ms, struct err *err)
 {
@@ -442,8 +458,10 @@ static int topics_run(struct run *run, void *data)
 	int rc = output_format(&args->output, &t.format, &err);
 
 	if (rc < 0 || topics_check(run, args, &err) < 0 ||
+	    (args->sort && topics_parse_sort(args->sort, &t.sorts_by_size, &err) < 0) ||
 	    (args->idle && topics_parse_idle(args->idle, &t.idle_ms, &err) < 0))
 		return help_usage(run, &err);
+	args->sizes |= t.sorts_by_size;
 	/* The brokers need their internal topics, however quiet. */
 	if (args->idle)
 		args->exclude_internal = true;

@@ -156,6 +156,13 @@ static bool activity_may_show(const struct activity *a, const struct last_write 
 	return !a->t->args->idle || w->timestamp < 0 || activity_idle_ms(a, w) >= a->t->idle_ms;
 }
 
+static bool activity_is_idle(const struct activity *a, const struct last_write *w)
+{
+	if (w->has_emptied && !a->t->args->include_emptied)
+		return false;
+	return w->status <= LAST_WRITE_KNOWN && activity_may_show(a, w);
+}
+
 static void activity_json(const struct activity *a, size_t index)
 {
 	const struct last_write *w = &a->writes[index];
@@ -315,7 +322,7 @@ static void activity_report_emptied(const struct activity *a)
 	}
 	if (list.count > 0)
 		print_error("%s: not listed: the last write to %s is unknown: all records of a "
-			    "partition have been removed (--activity lists such topics)\n",
+			    "partition have been removed (--include-emptied lists such topics)\n",
 			    t->run->name, name_list_text(&list, t->arena));
 }
 
@@ -339,13 +346,15 @@ static void activity_print(struct activity *a)
 					     "GROUPS"};
 	/* In a pipe, --idle filters the plain list: xargs would take any other word for a topic. */
 	bool is_plain = a->t->format == OUTPUT_TEXT && !a->t->args->activity && !a->t->args->sizes;
+	const size_t *order = topics_list_order(a->t, a->names, a->sizes);
 	struct grid grid;
 
 	grid_init(&grid, a->t->arena, titles, ARRAY_LEN(titles));
-	for (size_t i = 0; i < a->names->count; i++) {
+	for (size_t rank = 0; rank < a->names->count; rank++) {
+		size_t i = order[rank];
 		const struct last_write *w = &a->writes[i];
 
-		if (a->t->args->idle && (!activity_is_known(w) || !activity_may_show(a, w)))
+		if (a->t->args->idle && !activity_is_idle(a, w))
 			continue;
 		if (a->t->format == OUTPUT_JSON)
 			activity_json(a, i);
@@ -358,7 +367,7 @@ static void activity_print(struct activity *a)
 		grid_print(&grid);
 	if (is_plain)
 		activity_report_unwritten(a);
-	if (a->t->args->idle)
+	if (a->t->args->idle && !a->t->args->include_emptied)
 		activity_report_emptied(a);
 	activity_report_unknown(a);
 }

@@ -31,8 +31,8 @@ struct topics_args {
 	bool if_exists, if_not_exists, exclude_internal;
 	int64_t partition_limit;
 	bool sizes, dry_run, yes, wait;
-	bool activity;
-	const char *idle;
+	bool activity, include_emptied;
+	const char *idle, *sort;
 	bool ignored;
 	const char *since, *offset, *until;
 	bool exact_times;
@@ -78,6 +78,7 @@ struct topics {
 	bool is_partial;      /* part of a listing could not be read, and was reported */
 	bool is_visible_only; /* ACLs keep a topic out of the selection */
 	int64_t idle_ms;      /* of --idle */
+	bool sorts_by_size;
 	int interrupted_code; /* the exit code if a signal has cut the action short; else 0 */
 	struct place from, until; /* of --analyze */
 	struct time_window times;
@@ -175,6 +176,9 @@ struct json_out;
 void topics_list_json_fields(const struct topics *t, struct json_out *j,
 			     const struct metadata_response_topic *topic,
 			     const struct topic_sizes *sizes);
+/* The indexes of the names in the order of --sort. `sizes` may be NULL. */
+const size_t *topics_list_order(const struct topics *t, const struct topic_names *names,
+				const struct topic_sizes *sizes);
 /* --list with --activity or --idle. */
 MUST_USE int topics_activity(struct topics *t, const struct topic_names *names, struct err *err);
 

@@ -46,6 +46,44 @@ void topics_list_json_fields(const struct topics *t, struct json_out *j,
 	tiers_json(j, &tiers);
 }
 
+struct ranked_topic {
+	size_t index;
+	int64_t bytes;
+};
+
+static int ranked_topic_order(const void *left, const void *right)
+{
+	const struct ranked_topic *a = left, *b = right;
+
+	if (a->bytes != b->bytes)
+		return a->bytes > b->bytes ? -1 : 1;
+	return (a->index > b->index) - (a->index < b->index);
+}
+
+const size_t *topics_list_order(const struct topics *t, const struct topic_names *names,
+				const struct topic_sizes *sizes)
+{
+	struct ranked_topic *ranked = arena_array(t->arena, names->count, sizeof(*ranked));
+	size_t *order = arena_array(t->arena, names->count, sizeof(*order));
+
+	for (size_t i = 0; i < names->count; i++) {
+		ranked[i].index = i;
+		if (!t->sorts_by_size || !sizes)
+			continue;
+
+		const struct metadata_response_topic *topic =
+			metadata_index_topic(&t->metadata, names->items[i]);
+		const struct tiers tiers = topics_topic_tiers(topic, sizes);
+
+		ranked[i].bytes = topics_topic_bytes(sizes, topic) +
+				  MAX(tiers_remote_bytes(&tiers), (int64_t)0);
+	}
+	qsort(ranked, names->count, sizeof(*ranked), ranked_topic_order);
+	for (size_t i = 0; i < names->count; i++)
+		order[i] = ranked[i].index;
+	return order;
+}
+
 static void list_json(const struct topics *t, const struct metadata_response_topic *topic,
 		      const struct topic_sizes *sizes)
 {
@@ -106,10 +144,13 @@ static int list_details(struct topics *t, const struct topic_names *names, struc
 		has_tiers |= topics_topic_tiers(metadata_index_topic(&t->metadata, names->items[i]),
 						sizes)
 				     .is_tiered;
+
+	const size_t *order = topics_list_order(t, names, sizes);
+
 	grid_init(&grid, t->arena, titles, ARRAY_LEN(titles) - !sizes - 2 * !has_tiers);
 	for (size_t i = 0; i < names->count; i++) {
 		const struct metadata_response_topic *topic =
-			metadata_index_topic(&t->metadata, names->items[i]);
+			metadata_index_topic(&t->metadata, names->items[order[i]]);
 
 		if (t->format == OUTPUT_JSON)
 			list_json(t, topic, sizes);

@@ -226,6 +226,18 @@ fetch_denials()
 	err_has "can't be used with option"
 }
 
+@test "topics list --sort size: the largest first, then by name" {
+	local names="map(.topic | ltrimstr(\"$T-\")) | add"
+
+	kavka topics create "$T"-{a,b,c,d} --wait
+	write "$T-b" 0 1
+	write "$T-d" 0 1 1 1
+	prints '"dbac"' "$names" topics list "$T-.*" --sort size
+	prints '"dbac"' "$names" topics list "$T-.*" --sort size --activity
+	prints '"abcd"' "$names" topics list "$T-.*" --sort name --sizes
+	run -2 kavka topics list --sort age
+}
+
 @test "topics list --idle: only topics whose last write is known to be that old" {
 	local summary="map([(.topic | ltrimstr(\"$T-\")), .lastWriteStatus,
 		(.lastWriteTimestamp | if . then $NOW_MS - . else . end | days)] | join(\" \"))"
@@ -256,6 +268,10 @@ fetch_denials()
 	err_has "not listed: the last write to $T-partial, $T-removed is unknown"
 	run --separate-stderr kavka topics list "$T-.*" --idle 30d
 	out "$T-never"$'\n'"$T-old"
+	prints '["never never ","old known 40","partial known 50","removed removed "]' \
+		"$summary" topics list "$T-.*" --idle 30d --include-emptied
+	prints '["never never ","removed removed "]' \
+		"$summary" topics list "$T-.*" --idle 60d --include-emptied
 	run --separate-stderr kavka topics list "$T-old" --idle 30d --activity
 	[[ "${lines[1]}" == "$T-old "*" 40d "*" B  none" ]]
 	commit "$T" "$T-old" 0
