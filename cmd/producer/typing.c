@@ -264,6 +264,27 @@ static void typing_first_line(const struct producing *p, struct str *line)
 					       : "--input file sends it as one");
 }
 
+/* Warns if the first record contains the delimiter with CRLF for each LF, as a file from Windows
+ * does. `text` is that record, which no delimiter has ended, or as much of it as was read. */
+static void typing_check_crlf(const struct producing *p, struct str text)
+{
+	const struct str delimiter = p->lines.delimiter;
+	struct out crlf;
+
+	if (delimiter.len == 0)
+		return;
+	out_init(&crlf, SIZE_MAX / 2);
+	for (size_t i = 0; i < delimiter.len; i++) {
+		if (delimiter.data[i] == '\n')
+			out_byte(&crlf, '\r');
+		out_byte(&crlf, (uint8_t)delimiter.data[i]);
+	}
+	if (memmem(text.data, text.len, crlf.data, crlf.len))
+		output_warn(p->run, "--record-delimiter never matched, because the input has CRLF "
+				    "line ends: write \\r\\n for each \\n in it");
+	out_fini(&crlf);
+}
+
 int typing_line(struct producing *p, struct str *line, struct err *err)
 {
 	if (p->prompt)
@@ -274,7 +295,10 @@ int typing_line(struct producing *p, struct str *line, struct err *err)
 	}
 	for (;;) {
 		int rc = line_reader_next(&p->lines, line, err);
+		bool is_undelimited = rc == E_TOO_LARGE || (rc == 1 && line->len == p->lines.end);
 
+		if (p->lines.line_number == 1 && is_undelimited)
+			typing_check_crlf(p, (struct str){p->lines.data, p->lines.end});
 		if (rc == 1 && p->lines.line_number == 1)
 			typing_first_line(p, line);
 		if (rc != E_AGAIN)

@@ -50,6 +50,7 @@ static int array_step(struct array_reader *r, struct err *err)
 			return err_set(err, E_MALFORMED, "expected a JSON array");
 	} else if (c == ']' && r->state != ARRAY_AFTER_COMMA) {
 		r->state = ARRAY_OUTSIDE;
+		r->has_array = true;
 	} else if (r->state == ARRAY_AFTER_ELEMENT) {
 		if (c != ',')
 			return err_set(err, E_MALFORMED, "invalid JSON: expected ',' or ']'");

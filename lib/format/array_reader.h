@@ -25,6 +25,7 @@ enum array_state {
 struct array_reader {
 	struct str block; /* its unread part */
 	bool at_end;
+	bool has_array; /* a complete one has been read */
 	enum array_state state;
 	size_t bom_len; /* read so far */
 	size_t element_bytes_max;

@@ -99,6 +99,21 @@ produce() { kavka producer "$T" "$@"; }
 	grep "nothing from line 2 on was sent" errors
 }
 
+@test "producer: warns of input without an array, and of a delimiter that CRLF defeats" {
+	run -0 produce --quiet --input json-array </dev/null
+	out_has "warning: the input is empty"
+	run -0 produce --quiet --input json-array <<<'[]'
+	out ''
+	run -0 produce --quiet -D '\n---\n' <<<$'a\r\n---\r\nb\r'
+	out_has "warning: --record-delimiter never matched"
+	run ! produce --quiet -D '\n\n' < <(yes $'a\r\n\r' | head -c 30000000)
+	out_has "warning: --record-delimiter never matched"
+	for input in $'a\r\nb\r' $'a\r\n---\r\nb\n---\nc'; do
+		run -0 produce --quiet -D '\n---\n' <<<"$input"
+		out ''
+	done
+}
+
 @test "producer: reports split lines, a split document, and options without effect" {
 	run -0 produce --quiet <<<$'a\rb'
 	out_has "warning: 1 record ended at a carriage return"
