@@ -274,7 +274,7 @@ static int before_check_zone(struct run *run, const char *text, struct client *c
 	int rc = ambiguous_time_count_excess(&time, c, items, count, &excess, err);
 
 	if (rc < 0 && !time.is_future_only_as_utc && rc != E_INTERRUPTED) {
-		*err = (struct err){0}; /* only the note depends on the count */
+		*err = (struct err){0}; /* only the warning depends on the count */
 		return 0;
 	}
 	if (rc < 0 || excess == 0)
@@ -288,7 +288,7 @@ static int before_check_zone(struct run *run, const char *text, struct client *c
 		return err_set(err, E_INVALID,
 			       "nothing was deleted: as UTC, %s lies in the future and %s", text,
 			       effect);
-	output_note(run, "%s is read as UTC, and %s", text, effect);
+	output_warn(run, "%s is read as UTC, and %s", text, effect);
 	return 0;
 }
 

@@ -229,7 +229,10 @@ void consumer_plan_warn(const struct consumer_plan *plan, const struct run *run,
 {
 	const char *empty = args->is_tail || args->follows ? NULL : plan_explain_empty(plan);
 
-	if (empty)
+	/* With a group, the purpose may be to commit the start position. */
+	if (empty && args->exit_at_end && !plan->group)
+		output_warn(run, "%s", empty);
+	else if (empty)
 		output_note(run, "%s", empty);
 	/* Also with --quiet: the application that owns the group would lose records. */
 	if (plan->commits && plan->group && !args->group &&

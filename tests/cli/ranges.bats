@@ -131,8 +131,10 @@ all_report() { [ -z "$(grep -L -e "$1" ./*.err)" ]; }
 	commit 3 1 2
 	selects "" --offset 1 --until 1
 	all_report "the range is empty: --until"
-	run -0 --separate-stderr kavka consumer "$T" --exit
+	run -0 --separate-stderr kavka consumer "$T" --exit --quiet
 	err_has "add --from-beginning"
+	run -0 kavka consumer "$T" --exit --quiet --group "$T" --offset end
+	out ""
 }
 
 @test "ranges: without Read on the topic, a time is the offset that the broker lists" {

@@ -63,6 +63,7 @@ deletes()
 	err ""
 	deletes 5 "$(minutes_ago 200)"
 	err_has "is read as UTC, and covers up to 5 more records"
+	err_has "warning: "
 }
 
 @test "time zones: the local spelling has the offset of its own date" {
