@@ -79,12 +79,21 @@ static const struct opt consumer_opts[] = {
 	 .summary = "Run a command for each record",
 	 .help = "Run this shell command for each record, with the value on its standard input, "
 		 "and commit the record only if it exits with 0."},
+	{"batch", OPT_INT, AT(batch_size), .arg = "count", .min = 1, .max = INT32_MAX,
+	 .flags = OPT_OWN, .needs = "exec",
+	 .help = "Give each command up to this many records, as lines, and commit them together."},
+	{"exec-timeout", OPT_STRING, AT(exec_timeout), .arg = "duration", .flags = OPT_OWN,
+	 .needs = "exec",
+	 .help = "Terminate a command after this long, such as 30s, and count that as a failure."},
 	{"retries", OPT_INT, AT(retries), .arg = "count", .min = 0, .max = INT32_MAX,
 	 .flags = OPT_OWN, .needs = "exec",
 	 .help = "Retry a failed command this many times, with exponential backoff."},
 	{"dead-letter", OPT_STRING, AT(dead_letter), .arg = "topic", .flags = OPT_OWN,
 	 .needs = "exec", .complete = COMPLETE_TOPIC,
 	 .help = "Write a record that cannot be processed to this topic, and continue."},
+	{"dead-letter-limit", OPT_INT, AT(dead_letter_limit), .arg = "count", .min = 1,
+	 .max = INT32_MAX, .flags = OPT_OWN, .needs = "dead-letter",
+	 .help = "Fail instead of writing more than this many consecutive dead letters."},
 	{"keep-progress", OPT_STRING, AT(keep_progress), .arg = "duration", .flags = OPT_OWN,
 	 .needs = "exec", .value = KEEP_PROGRESS_DEFAULT,
 	 .help = "Keep the group's offsets for this long after the run; 0 leaves their expiry to "
@@ -125,8 +134,6 @@ static const struct example consumer_examples[] = {
 	{"kavka consumer orders", "print records as they arrive"},
 	{"kavka consumer orders --from-beginning --exit", "print all records and exit"},
 	{"kavka consumer orders --tail 10 --output table", "the last ten records"},
-	{"kavka consumer orders --exit --from-beginning --jq '.amount? > 100'",
-	 "select records with jq"},
 	{0},
 };
 
@@ -136,7 +143,8 @@ static const struct opt_group consumer_opt_groups[] = {
 	 "exact-times " SELECTION_OPT_NAMES
 	 " group no-commit assign include timeout-ms isolation-level skip-message-on-error"
 	 " verbose"},
-	{"A command for each record", "exec retries dead-letter keep-progress"},
+	{"A command for each record",
+	 "exec batch exec-timeout retries dead-letter dead-letter-limit keep-progress"},
 	{"Keys and order", "latest sort partitioner max-memory"},
 	{"Record formatting", "json format pretty output null truncate"},
 	{"CSV output", CSV_OUTPUT_OPT_NAMES},
@@ -192,7 +200,7 @@ const struct command cmd_consumer = {
 	.examples = consumer_examples,
 	.opt_groups = consumer_opt_groups,
 	.most_used = "from-beginning since offset tail exit max-messages timeout-ms group "
-		     "partition json format key grep jq value-format",
+		     "partition json format key grep jq value-format exec",
 	.first_steps = consumer_first_steps,
 };
 

@@ -33,8 +33,8 @@ struct consumer_args {
 	struct opt_list topic_names, offsets;
 	bool from_beginning, exit_at_end, follows, is_latest, skips_generated_group;
 	bool skips_commits, is_verbose, exact_times;
-	const char *exec, *dead_letter, *keep_progress;
-	int64_t retries;
+	const char *exec, *dead_letter, *keep_progress, *exec_timeout;
+	int64_t retries, batch_size, dead_letter_limit;
 	const char *since, *until, *sort, *max_memory, *partitioner_name;
 	int64_t tail, max_messages, timeout_ms, truncate_bytes;
 	const char *group, *isolation_level;
@@ -57,6 +57,7 @@ struct consumer_args {
 	size_t partition_count; /* 0: all */
 	enum key_partitioner partitioner;
 	int64_t memory_bytes_max;
+	int64_t exec_timeout_ms; /* -1: none */
 	struct offset_retention retention;
 	bool is_tail;
 	bool is_share;          /* share-consumer */
@@ -159,6 +160,7 @@ struct consuming {
 	struct range range;
 	struct collector *collector; /* NULL: records are printed as they come */
 	struct exec *exec;           /* NULL: records are printed */
+	struct standby *standby;
 	struct progress progress;
 	int64_t read_count; /* records within the range, selected or not */
 	int64_t aborted_count; /* printed records that are known to be aborted */

@@ -9,6 +9,7 @@
 #include "cmd/consumer/blocked_reads.h"
 #include "cmd/consumer/report.h"
 #include "cmd/consumer/scan.h"
+#include "cmd/consumer/standby.h"
 #include "cmd/consumer/taking.h"
 #include "cmd/consumer/commit_gaps.h"
 
@@ -91,18 +92,11 @@ static void consuming_give_back(void *ctx, const struct printed_record *record)
 static void consuming_dropped(void *ctx, const struct printed_record *record)
 {
 	struct consuming *k = ctx;
-	const struct printed_part *where = record->part;
-	struct str topic = str_of(where->key.topic);
-	struct range_part *part = range_part(&k->range, topic, where->key.partition);
+	const struct partition_key *key = &record->part->key;
 
 	consuming_give_back(k, record);
 	k->count -= record->is_counted;
-	k->is_done = false;
-	if (!part)
-		return;
-	if (part->is_paused && consumer_pause(k->consumer, topic, where->key.partition, false) < 0)
-		return;
-	part->is_done = part->is_paused = false;
+	taking_reopen(k, str_of(key->topic), key->partition);
 }
 
 static void consuming_settle(void *ctx)
@@ -114,16 +108,6 @@ static void consuming_settle(void *ctx)
 
 /* ---- Records ------------------------------------------------------------------------------ */
 
-/* As exec_process(). */
-static int consuming_exec(struct consuming *k, const struct record_view *v,
-			  const struct err *undecodable, struct err *err)
-{
-	int rc = exec_process(k->exec, v, undecodable, err);
-
-	k->count += rc == RECORD_DONE;
-	return rc;
-}
-
 /* A record that cannot be printed, for the reason in `err`, ends the run, unless it may be skipped
  * or become a dead letter. */
 static int consuming_bad(struct consuming *k, const struct record_view *v, struct err *err)
@@ -134,7 +118,7 @@ static int consuming_bad(struct consuming *k, const struct record_view *v, struc
 		!serde_is_outage(why.code) && why.code != E_INTERRUPTED && why.code != E_CLOSED;
 
 	if (k->args->dead_letter && is_record)
-		return consuming_exec(k, v, &why, err);
+		return exec_process(k->exec, v, &why, err);
 	if (!k->args->skip_on_error || !is_record) {
 		k->has_record_failed = true;
 		return consumer_locate_error(k, v, err);
@@ -170,7 +154,7 @@ static int consuming_print(struct consuming *k, const struct record_view *v, str
 	if (k->exec) {
 		if (exec_prepare(k->exec, results, count, err) < 0)
 			return consuming_bad(k, v, err);
-		return consuming_exec(k, v, NULL, err);
+		return exec_process(k->exec, v, NULL, err);
 	}
 	k->count++;
 	k->aborted_count += v->is_aborted;
@@ -295,7 +279,10 @@ static int consuming_batch(struct consuming *k, const struct consumer_batch *b, 
 		/* A record that ends the run was not printed: the next one begins with it. */
 		if (rc < 0)
 			break;
-		printed_add(&k->printed, view.record->offset, k->count > count);
+		if (!k->exec)
+			printed_add(&k->printed, view.record->offset, k->count > count);
+		else if (k->count == count)
+			exec_count_filtered(k->exec, &view);
 		k->filtered.count += k->count == count;
 		if (b->deliveries)
 			consuming_acknowledge(k, &b->deliveries[i], rc == RECORD_BAD);
@@ -357,6 +344,12 @@ static int64_t consuming_timeout_left_ms(const struct consuming *k)
 	return MIN(k->args->timeout_ms - (clock_mono_ms() - k->last_ms), (int64_t)INT32_MAX);
 }
 
+/* Of two timeouts, where -1 is none. */
+static int64_t timeout_min(int64_t a_ms, int64_t b_ms)
+{
+	return a_ms < 0 || b_ms < 0 ? MAX(a_ms, b_ms) : MIN(a_ms, b_ms);
+}
+
 /* How long the next poll may wait; -1: no end. False: --timeout-ms is over. */
 static bool consuming_wait_ms(struct consuming *k, int64_t *wait_ms)
 {
@@ -371,14 +364,14 @@ static bool consuming_wait_ms(struct consuming *k, int64_t *wait_ms)
 	}
 	if (hint_ms == 0)
 		consuming_hint(k);
-	else if (hint_ms > 0 && (*wait_ms < 0 || hint_ms < *wait_ms))
-		*wait_ms = hint_ms;
+	else
+		*wait_ms = timeout_min(*wait_ms, hint_ms);
 	/* --until a time that is still to come ends when it came. */
-	left = range_wait_ms(&k->range);
-	if (left >= 0 && (*wait_ms < 0 || left < *wait_ms))
-		*wait_ms = left;
-	if (k->progress.is_on && (*wait_ms < 0 || *wait_ms > PROGRESS_REDRAW_MS))
-		*wait_ms = PROGRESS_REDRAW_MS;
+	*wait_ms = timeout_min(*wait_ms, range_wait_ms(&k->range));
+	*wait_ms = timeout_min(*wait_ms, exec_wait_ms(k->exec));
+	*wait_ms = timeout_min(*wait_ms, standby_wait_ms(k->standby));
+	if (k->progress.is_on)
+		*wait_ms = timeout_min(*wait_ms, PROGRESS_REDRAW_MS);
 	return true;
 }
 
@@ -452,7 +445,9 @@ static int consuming_poll(struct consuming *k, struct consumer_batch *batch, str
 	int64_t wait_ms;
 	int rc;
 
-	rc = taking_step(k, err);
+	rc = standby_step(k->standby, err);
+	if (rc == 0)
+		rc = taking_step(k, err);
 	if (rc < 0)
 		return rc;
 	if (k->is_done)
@@ -468,6 +463,8 @@ static int consuming_poll(struct consuming *k, struct consumer_batch *batch, str
 	} else if (k->writer.is_async && print_held() > 0) {
 		/* Not left to consuming_end(), which sends no heartbeats while it writes. */
 		return consuming_write(k, true, err);
+	} else if (exec_wait_ms(k->exec) >= 0) {
+		return exec_flush(k->exec, err);
 	} else {
 		/* One may have come while the last was printed. */
 		rc = consumer_poll(k->consumer, 0, batch, err);
@@ -492,6 +489,8 @@ static int consuming_loop(struct consuming *k, struct err *err)
 			return err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
 		/* A share group's poll accepts what was printed before. */
 		rc = consuming_write(k, k->is_done || k->args->is_share, err);
+		if (rc == 0 && (k->is_done || exec_wait_ms(k->exec) == 0))
+			rc = exec_flush(k->exec, err);
 		if (rc < 0 || k->is_done || k->writer.is_gone || print_failed() < 0)
 			return rc;
 		if (!k->is_away)
@@ -536,10 +535,12 @@ static int consuming_print_collected(struct consuming *k, struct err *err)
 		printed_add(&k->printed, v->record->offset, k->count > count);
 		if (rc >= 0 && print_held() > OUTPUT_HELD_MAX)
 			rc = writer_wait(&k->writer, OUTPUT_HELD_MAX, err);
+		if (rc >= 0 && exec_wait_ms(k->exec) == 0)
+			rc = exec_flush(k->exec, err);
 		if (k->writer.is_gone)
 			break;
 	}
-	return MIN(rc, 0);
+	return rc < 0 ? rc : exec_flush(k->exec, err);
 }
 
 /* After Ctrl-C. The signal must no longer stop jq, schema requests or the output; a second one ends
@@ -591,6 +592,19 @@ static int consuming_follow(struct consuming *k, struct err *err)
 	k->was_there = true;
 	k->is_done = k->count >= k->count_max;
 	return rc < 0 ? rc : consuming_loop(k, err);
+}
+
+/* After an error, the records before it are still processed. If their command fails, that is
+ * reported instead, since the next run begins there. After a signal, they are given back. */
+static int consuming_flush_last(struct consuming *k, int rc, struct err *err)
+{
+	struct err why = {0};
+	int flush_rc = exec_flush(k->exec, &why);
+
+	if (flush_rc == 0)
+		return rc;
+	*err = why;
+	return flush_rc;
 }
 
 /* --timeout-ms is a success only if there was nothing to read. Else an error. */
@@ -692,6 +706,7 @@ int consuming_run(struct consuming *k)
 			       ? (uint64_t)k->args->max_messages
 			       : UINT64_MAX;
 	k->is_done = k->count_max == 0;
+	k->standby = standby_new(k);
 	consumer_report_start(k);
 	if (is_search)
 		output_note(k->run, "each record that is read, printed or not, loses one delivery "
@@ -718,6 +733,7 @@ int consuming_run(struct consuming *k)
 		blocked_reads_report_range(k);
 	if (rc == 0 && k->args->follows)
 		rc = consuming_follow(k, &err);
+	rc = consuming_flush_last(k, rc, &err);
 	if (k->is_idle && k->args->policy->timeout_requires_catch_up) {
 		k->is_idle = consuming_check_idle(k, &err) == 0;
 		if (k->is_idle)
@@ -735,6 +751,7 @@ int consuming_run(struct consuming *k)
 	consumer_free(k->consumer);
 	taking_fini(k);
 	exec_close(k->exec);
+	standby_free(k->standby);
 	printed_fini(&k->printed);
 	skipped_fini(&k->filtered);
 	return code;

@@ -1,16 +1,20 @@
 #include "cmd/consumer/exec.h"
 #include "cmd/cli/process/no_exec.h"
 #include "cmd/cli/records/keep_progress.h"
+#include "cmd/consumer/exec_batch.h"
 #include "cmd/consumer/exec_letters.h"
 #include "cmd/consumer/exec_shell.h"
 #include "cmd/consumer/taking.h"
 
+#include "base/clock.h"
 #include "base/java_regex.h"
 #include "base/mem.h"
+#include "base/units.h"
+#include "client/consumer/poll_limit.h"
 #include "client/consumer/retention.h"
-#include "output/print.h"
 #include "wire/topic_name.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +27,10 @@
 #define POSITIONS_PATIENCE_MS 5000
 /* How long a command may finish after a signal. Terminating it also fits SIGNALS_GRACE_S. */
 #define FINISH_MS 2000
+/* A batch that is not full ends this long after its first record, or with the poll that takes its
+ * input to this size. */
+#define BATCH_LINGER_MS 1000
+#define BATCH_BYTES ((size_t)16 << 20)
 #define BACKOFF_MS_MIN 250
 #define BACKOFF_MS_MAX 30000
 /* Linux limits a variable to 128 KiB, and a small stack limits all of them to as much. */
@@ -42,14 +50,14 @@ struct exec {
 	bool is_formatted;
 	bool has_committed_starts; /* of the current assignment */
 	bool has_noted_key, has_warned_of_null;
+	int64_t letter_count; /* since the last command that succeeded */
 
-	/* of one record */
+	/* of one command */
+	struct exec_batch batch; /* empty once it is done, or its partitions are lost */
 	struct arena arena;
-	struct out formatted;
-	struct str input;
-	const char *key_entry;             /* of the environment; NULL: none */
-	const struct record_view *pending; /* NULL once it is done, or its partition is lost */
-	bool is_rebalance_due;
+	const char *name;      /* of the batch, for messages */
+	const char *key_entry; /* of the environment; NULL: none */
+	bool is_processing, is_rebalance_due;
 };
 
 /* ---- Options ------------------------------------------------------------------------------ */
@@ -63,6 +71,25 @@ static bool args_consume(const struct consumer_args *args, struct str topic)
 	for (size_t i = 0; i < args->topic_count; i++)
 		is_consumed |= str_eq(args->topics[i], topic);
 	return is_consumed;
+}
+
+static int exec_check_timeout(struct consumer_args *args, struct err *err)
+{
+	const char *text = args->exec_timeout;
+
+	args->exec_timeout_ms = -1;
+	if (!text)
+		return 0;
+	/* A bare number, seconds for timeout(1), would be milliseconds and fail every record. */
+	if (duration_parse(text, &args->exec_timeout_ms, NULL) < 0 || args->exec_timeout_ms <= 0 ||
+	    !isalpha((unsigned char)text[strlen(text) - 1]))
+		return err_set(err, E_USAGE,
+			       "--exec-timeout: invalid duration '%s': expected a positive number "
+			       "with a unit, such as 30s",
+			       text);
+	/* The client adds the time to it. */
+	args->exec_timeout_ms = MIN(args->exec_timeout_ms, INT64_MAX / 2);
+	return 0;
 }
 
 int exec_check(const struct run *run, struct consumer_args *args, struct err *err)
@@ -85,10 +112,15 @@ int exec_check(const struct run *run, struct consumer_args *args, struct err *er
 	if (str_is(output, "csv") || str_is(output, "table"))
 		return err_set(err, E_USAGE, "--exec cannot be combined with --output %s",
 			       args->output.format);
-	if (keep_progress_parse(run, args->keep_progress, &args->retention, err) < 0)
+	if (keep_progress_parse(run, args->keep_progress, &args->retention, err) < 0 ||
+	    exec_check_timeout(args, err) < 0)
 		return E_USAGE;
 	if (!args->dead_letter)
 		return 0;
+	if (args->batch_size > 0)
+		return err_set(err, E_USAGE,
+			       "--dead-letter cannot be combined with --batch: a status does not "
+			       "say which record has failed");
 	if (!topic_name_is_valid(str_of(args->dead_letter)))
 		return err_set(err, E_USAGE, "--dead-letter: invalid topic name '%s'",
 			       args->dead_letter);
@@ -113,22 +145,39 @@ int exec_configure(struct client_config *config, const struct consumer_plan *pla
 
 /* ---- The group ---------------------------------------------------------------------------- */
 
+static void exec_limit_poll(struct exec *x)
+{
+	int64_t room = x->k->args->batch_size - x->batch.count;
+
+	consumer_set_poll_limit(x->k->consumer, (size_t)MAX(room, (int64_t)1));
+}
+
+static void exec_begin_batch(struct exec *x)
+{
+	exec_batch_clear(&x->batch);
+	exec_limit_poll(x);
+}
+
+/* The pending records will be delivered again, here or to another member. */
 static void exec_return_pending(struct exec *x)
 {
-	const struct record_view *v = x->pending;
+	struct consuming *k = x->k;
+	const struct exec_batch_part *part;
 
-	if (v)
-		consumer_rewind(x->k->consumer, v->topic, v->partition, v->record->offset);
-	x->pending = NULL;
+	MAP_FOREACH (&x->batch.parts, part, struct exec_batch_part, key.node) {
+		struct str topic = str_of(part->key.topic);
+
+		consumer_rewind(k->consumer, topic, part->key.partition, part->first_offset);
+		taking_reopen(k, topic, part->key.partition);
+	}
+	k->count -= (uint64_t)x->batch.count;
+	k->filtered.count -= x->batch.filtered_count;
+	exec_begin_batch(x);
 }
 
 static int64_t exec_undone(void *ctx, struct str topic, int32_t partition)
 {
-	const struct record_view *v = ((struct consuming *)ctx)->exec->pending;
-
-	if (v && v->partition == partition && str_eq(v->topic, topic))
-		return v->record->offset;
-	return INT64_MAX;
+	return exec_batch_first_offset(&((struct consuming *)ctx)->exec->batch, topic, partition);
 }
 
 static bool exec_delays_rebalance(void *ctx)
@@ -136,7 +185,9 @@ static bool exec_delays_rebalance(void *ctx)
 	struct exec *x = ((struct consuming *)ctx)->exec;
 
 	x->is_rebalance_due = true;
-	return x->pending != NULL;
+	if (!x->is_processing)
+		exec_return_pending(x);
+	return x->batch.count > 0;
 }
 
 static void exec_assigned(void *ctx, const struct position *parts, size_t count)
@@ -153,7 +204,6 @@ static void exec_lost(void *ctx, const struct position *parts, size_t count)
 
 void exec_set_options(struct consumer_options *options, const struct consumer_plan *plan)
 {
-	options->records_max = 1;
 	options->ignores_poll_interval = true;
 	options->undone = exec_undone;
 	options->assigned = exec_assigned;
@@ -162,12 +212,12 @@ void exec_set_options(struct consumer_options *options, const struct consumer_pl
 		options->delays_rebalance = exec_delays_rebalance;
 }
 
-/* Whether no further command may start for the record. */
+/* Whether no further command may start for the pending records. */
 static bool exec_must_yield(void *ctx)
 {
 	const struct exec *x = ctx;
 
-	return !x->pending || x->is_rebalance_due;
+	return x->batch.count == 0 || x->is_rebalance_due;
 }
 
 /* 0 after the whole time, RECORD_RETURNED or E_INTERRUPTED. */
@@ -239,7 +289,8 @@ int exec_open(struct consuming *k, struct err *err)
 	x->k = k;
 	x->is_formatted = opt_given_count(k->run, FORMAT_OPT_NAMES) > 0;
 	arena_init(&x->arena);
-	out_init(&x->formatted, SIZE_MAX / 2);
+	exec_batch_init(&x->batch, &k->decoding.formatter);
+	exec_limit_poll(x);
 	keep_progress_check(k->run, k->connection.config, k->plan.commits && !k->plan.assigns);
 	k->retention = k->args->retention;
 	if (k->plan.commits)
@@ -258,7 +309,7 @@ void exec_close(struct exec *x)
 		return;
 	exec_letters_close(&x->letters);
 	exec_shell_close(&x->shell);
-	out_fini(&x->formatted);
+	exec_batch_fini(&x->batch);
 	arena_fini(&x->arena);
 }
 
@@ -285,11 +336,8 @@ static int exec_prepare_key(struct exec *x, const struct record_view *v, struct 
 
 int exec_prepare(struct exec *x, const struct record_view *results, int count, struct err *err)
 {
-	struct formatter *f = &x->k->decoding.formatter;
 	const struct slice value = results->record->value;
 
-	arena_reset(&x->arena);
-	arena_reset(&f->scratch);
 	if (!x->has_warned_of_null && selector_results_are_null(results, count)) {
 		output_warn(x->k->run,
 			    "--jq yields null for %.*s-%d@%" PRId64 ", and --exec runs for such "
@@ -297,46 +345,76 @@ int exec_prepare(struct exec *x, const struct record_view *results, int count, s
 			    STR(results->topic), results->partition, results->record->offset);
 		x->has_warned_of_null = true;
 	}
+	if (x->k->args->batch_size > 0)
+		return exec_batch_format(&x->batch, results, count, true, err);
+	arena_reset(&x->arena);
+	arena_reset(&x->k->decoding.formatter.scratch);
 
 	int rc = exec_prepare_key(x, results, err);
 
-	if (!x->is_formatted && count == 1 && results->value_form == VALUE_STORED) {
-		x->input = (struct str){(const char *)value.data, value.len};
+	if (rc < 0)
 		return rc;
-	}
-	out_reset(&x->formatted);
-	print_capture(&x->formatted, NULL);
-	for (int i = 0; rc == 0 && i < count; i++)
-		rc = formatter_print(f, &results[i], err);
-	print_capture(NULL, NULL);
-	x->input = (struct str){(const char *)x->formatted.data, x->formatted.len};
-	return rc;
+	if (x->is_formatted || count > 1 || results->value_form != VALUE_STORED)
+		return exec_batch_format(&x->batch, results, count, false, err);
+	out_bytes(&x->batch.input, value.data, value.len);
+	return 0;
 }
+
+void exec_count_filtered(struct exec *x, const struct record_view *v)
+{
+	if (exec_batch_first_offset(&x->batch, v->topic, v->partition) < v->record->offset)
+		x->batch.filtered_count++;
+}
+
+/* ---- Commands ----------------------------------------------------------------------------- */
+
+/* Below, `v` is the pending record, or NULL with --batch. */
 
 static int64_t nullable_len(struct slice bytes)
 {
 	return bytes.data ? (int64_t)bytes.len : -1;
 }
 
+static const char *const *exec_environment(const struct exec *x, const struct record_view *v,
+					   int64_t attempt, struct arena *a)
+{
+	const char *attempt_entry = arena_printf(a, "KAVKA_ATTEMPT=%" PRId64, attempt);
+
+	if (!v) {
+		const char *const env[] = {
+			arena_printf(a, "KAVKA_RECORD_COUNT=%" PRId64, x->batch.count),
+			attempt_entry,
+			NULL,
+		};
+
+		return arena_memdup(a, env, sizeof(env));
+	}
+
+	const struct record *r = v->record;
+	const char *const env[] = {
+		arena_printf(a, "KAVKA_TOPIC=%.*s", STR(v->topic)),
+		arena_printf(a, "KAVKA_PARTITION=%d", v->partition),
+		arena_printf(a, "KAVKA_OFFSET=%" PRId64, r->offset),
+		arena_printf(a, "KAVKA_TIMESTAMP=%" PRId64, r->timestamp),
+		arena_printf(a, "KAVKA_KEY_LENGTH=%" PRId64, nullable_len(r->key)),
+		arena_printf(a, "KAVKA_VALUE_LENGTH=%" PRId64, nullable_len(r->value)),
+		attempt_entry,
+		x->key_entry,
+		NULL,
+	};
+
+	return arena_memdup(a, env, sizeof(env));
+}
+
 static int exec_start(struct exec *x, const struct record_view *v, int64_t attempt, struct err *err)
 {
-	const struct record *r = v->record;
+	const struct str input = {(const char *)x->batch.input.data, x->batch.input.len};
 	struct arena a;
 
 	arena_init(&a);
 
-	const char *const env[] = {
-		arena_printf(&a, "KAVKA_TOPIC=%.*s", STR(v->topic)),
-		arena_printf(&a, "KAVKA_PARTITION=%d", v->partition),
-		arena_printf(&a, "KAVKA_OFFSET=%" PRId64, r->offset),
-		arena_printf(&a, "KAVKA_TIMESTAMP=%" PRId64, r->timestamp),
-		arena_printf(&a, "KAVKA_KEY_LENGTH=%" PRId64, nullable_len(r->key)),
-		arena_printf(&a, "KAVKA_VALUE_LENGTH=%" PRId64, nullable_len(r->value)),
-		arena_printf(&a, "KAVKA_ATTEMPT=%" PRId64, attempt),
-		x->key_entry,
-		NULL,
-	};
-	int rc = exec_shell_start(&x->shell, x->k->args->exec, x->input, env, err);
+	int rc = exec_shell_start(&x->shell, x->k->args->exec, input,
+				  exec_environment(x, v, attempt, &a), err);
 
 	arena_fini(&a);
 	return rc;
@@ -346,7 +424,7 @@ static bool exec_attempt_is_over(void *ctx)
 {
 	const struct exec *x = ctx;
 
-	return !x->shell.pid || !x->pending;
+	return !x->shell.pid || x->batch.count == 0;
 }
 
 /* Runs the command once. RECORD_BAD, with the reason in `err`, if the record may be to blame. */
@@ -364,20 +442,30 @@ static int exec_attempt(struct exec *x, const struct record_view *v, int64_t att
 
 	if (rc < 0)
 		return rc;
-	rc = client_wait(x->k->connection.client, exec_attempt_is_over, x, -1);
-	exec_shell_stop(shell, x->pending ? FINISH_MS : 0);
+	rc = client_wait(x->k->connection.client, exec_attempt_is_over, x,
+			 x->k->args->exec_timeout_ms);
+
+	bool has_timed_out = rc == E_TIMEOUT && shell->pid;
+
+	exec_shell_stop(shell, has_timed_out || x->batch.count == 0 ? 0 : FINISH_MS);
 	if (shell->status == 0 && !shell->was_terminated)
 		return RECORD_DONE;
-	if (shell->was_terminated)
-		output_warn(x->k->run, "%.*s-%d@%" PRId64 ": terminated the command%s",
-			    STR(v->topic), v->partition, v->record->offset,
-			    x->pending ? "" : ", since the group has evicted this member");
-	if (!x->pending)
+
+	bool is_evicted = x->batch.count == 0;
+
+	if (shell->was_terminated && !has_timed_out)
+		output_warn(x->k->run, "%s: terminated the command%s", x->name,
+			    is_evicted ? ", since the group has evicted this member" : "");
+	if (is_evicted)
 		return RECORD_RETURNED;
 	/* A service manager sends its signal to the command too. */
-	if (rc < 0 || signals_came())
+	if (rc == E_INTERRUPTED || signals_came())
 		return E_INTERRUPTED;
 
+	if (has_timed_out) {
+		err_set(err, E_INVALID, "the command timed out after %s", x->k->args->exec_timeout);
+		return RECORD_BAD;
+	}
 	if (shell->signal_number)
 		err_set(err, E_INVALID, "the command was killed by signal %d",
 			shell->signal_number);
@@ -399,12 +487,12 @@ static int exec_attempts(struct exec *x, const struct record_view *v, struct err
 	for (int64_t attempt = 1;; attempt++) {
 		int rc = exec_attempt(x, v, attempt, err);
 
+		if (rc == RECORD_DONE)
+			x->letter_count = 0;
 		if (rc != RECORD_BAD || attempt > retries)
 			return rc;
-		output_note(x->k->run,
-			    "%.*s-%d@%" PRId64 ": %s; retry %" PRId64 " of %" PRId64 " in %g s",
-			    STR(v->topic), v->partition, v->record->offset, err_message(err),
-			    attempt, retries, (double)backoff_ms / 1000);
+		output_note(x->k->run, "%s: %s; retry %" PRId64 " of %" PRId64 " in %g s", x->name,
+			    err_message(err), attempt, retries, (double)backoff_ms / 1000);
 		*err = (struct err){0};
 		rc = exec_back_off(x, backoff_ms);
 		if (rc != 0)
@@ -417,30 +505,37 @@ static int exec_attempts(struct exec *x, const struct record_view *v, struct err
 static int exec_reject(struct exec *x, const struct record_view *v, struct err *err)
 {
 	const char *topic = x->k->args->dead_letter;
+	const int64_t limit = x->k->args->dead_letter_limit;
 	const struct err why = *err;
 
 	if (!topic)
 		return why.code;
+	if (limit > 0 && x->letter_count >= limit)
+		return err_set(err, why.code,
+			       "%s; stopping after %" PRId64 " consecutive dead letter%s "
+			       "(--dead-letter-limit)",
+			       err_message(&why), limit, limit == 1 ? "" : "s");
 	*err = (struct err){0};
-	arena_reset(&x->arena);
 
 	int rc = exec_letters_send(&x->letters, v, err_message(&why), &x->arena, err);
 
 	if (rc < 0)
 		return err_add(err, rc, "%s; cannot write to %s", err_message(&why), topic);
-	output_warn(x->k->run, "%.*s-%d@%" PRId64 ": %s; written to %s", STR(v->topic),
-		    v->partition, v->record->offset, err_message(&why), topic);
+	output_warn(x->k->run, "%s: %s; written to %s", x->name, err_message(&why), topic);
+	x->letter_count++;
 	return RECORD_DONE;
 }
 
-int exec_process(struct exec *x, const struct record_view *v, const struct err *undecodable,
-		 struct err *err)
+/* As exec_process(). Afterwards no record is pending. */
+static int exec_run(struct exec *x, const struct record_view *v, const struct err *undecodable,
+		    struct err *err)
 {
-	int rc = 0;
+	int rc = signals_came() ? E_INTERRUPTED : 0;
 
-	x->pending = v;
+	x->name = exec_batch_name(&x->batch, &x->arena);
+	x->is_processing = true;
 	x->is_rebalance_due = false;
-	if (x->k->plan.commits && !x->has_committed_starts)
+	if (rc == 0 && x->k->plan.commits && !x->has_committed_starts)
 		rc = exec_commit_starts(x, err);
 	if (rc == 0 && undecodable) {
 		*err = *undecodable;
@@ -450,12 +545,51 @@ int exec_process(struct exec *x, const struct record_view *v, const struct err *
 	}
 	if (rc == RECORD_BAD)
 		rc = exec_reject(x, v, err);
-	if (rc != RECORD_DONE)
+	/* After an eviction, even a success cannot be committed. */
+	if (rc == RECORD_DONE && x->batch.count == 0)
+		rc = RECORD_RETURNED;
+	if (rc == RECORD_DONE)
+		exec_begin_batch(x);
+	else
 		exec_return_pending(x);
-	x->pending = NULL;
-	if (rc >= 0)
-		return rc;
+	x->is_processing = false;
 	if (rc == E_INTERRUPTED)
-		return err_set(err, rc, "%s", err_text(rc));
-	return err_add(err, rc, "%.*s-%d@%" PRId64, STR(v->topic), v->partition, v->record->offset);
+		err_set(err, rc, "%s", err_text(rc));
+	else if (rc < 0)
+		err_add(err, rc, "%s", x->name);
+	arena_reset(&x->arena);
+	return rc;
+}
+
+int exec_process(struct exec *x, const struct record_view *v, const struct err *undecodable,
+		 struct err *err)
+{
+	exec_batch_add(&x->batch, v);
+	x->k->count++;
+	if (x->k->args->batch_size == 0)
+		return exec_run(x, v, undecodable, err);
+	assert(x->batch.count <= x->k->args->batch_size);
+	exec_limit_poll(x);
+	return RECORD_DONE;
+}
+
+int64_t exec_wait_ms(const struct exec *x)
+{
+	if (!x || x->batch.count == 0)
+		return -1;
+	if (x->batch.count == x->k->args->batch_size || x->batch.input.len >= BATCH_BYTES)
+		return 0;
+	return MAX(x->batch.began_ms + BATCH_LINGER_MS - clock_mono_ms(), (int64_t)0);
+}
+
+int exec_flush(struct exec *x, struct err *err)
+{
+	if (!x || x->batch.count == 0)
+		return 0;
+
+	int rc = exec_run(x, NULL, NULL, err);
+
+	/* --timeout-ms limits the wait for records, not the command. */
+	x->k->last_ms = clock_mono_ms();
+	return MIN(rc, 0);
 }

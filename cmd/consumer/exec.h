@@ -1,10 +1,11 @@
-/* --exec: runs a command for each record, at least once.
+/* --exec: runs a command for each record, or each batch of records, at least once.
  *
- * A poll hands out one record, which stays pending until its command has succeeded or its dead
- * letter is acknowledged. The loop runs meanwhile: it sends heartbeats, and commits the positions
- * up to the pending record, so no command waits for a round trip. A rebalance waits for the running
- * command, which keeps a partition's commands from overlapping. Only a member that the group has
- * evicted terminates its command. */
+ * A poll hands out no more records than the next command takes. They stay pending until it has
+ * succeeded or their dead letter is acknowledged. The loop runs meanwhile: it sends heartbeats, and
+ * commits the positions up to the pending records, so no command waits for a round trip. A
+ * rebalance discards a batch that is still being collected, but waits for a running command, which
+ * keeps a partition's commands from overlapping. Only a member that the group has evicted
+ * terminates its command. Pending records are part of k->count until they are returned. */
 #ifndef KAVKA_CMD_CONSUMER_EXEC_H
 #define KAVKA_CMD_CONSUMER_EXEC_H
 
@@ -21,13 +22,22 @@ void exec_set_options(struct consumer_options *options, const struct consumer_pl
 MUST_USE int exec_open(struct consuming *k, struct err *err);
 void exec_close(struct exec *x); /* NULL is fine */
 
-/* Renders the selector's results for a record as the next command's input. Errors as
+/* Appends the selector's results for a record to the next command's input. Errors as
  * formatter_print(). */
 MUST_USE int exec_prepare(struct exec *x, const struct record_view *results, int count,
 			  struct err *err);
 /* Runs the command for the prepared record or, if `undecodable` says why there is none, writes the
- * dead letter. RECORD_DONE, RECORD_RETURNED, E_INTERRUPTED, or an error that names the record. */
+ * dead letter. RECORD_DONE, RECORD_RETURNED, E_INTERRUPTED, or an error that names the record.
+ * With --batch, only adds the record to the batch. */
 MUST_USE int exec_process(struct exec *x, const struct record_view *v,
 			  const struct err *undecodable, struct err *err);
+/* The filter has left this record out. */
+void exec_count_filtered(struct exec *x, const struct record_view *v);
+
+/* How soon exec_flush() is due; -1 if no record is pending, or `x` is NULL. */
+int64_t exec_wait_ms(const struct exec *x);
+/* Between polls: runs the command for the batch, if there is one. If a rebalance returns its
+ * records instead, clears k->is_done. 0, or an error as of exec_process(). NULL is fine. */
+MUST_USE int exec_flush(struct exec *x, struct err *err);
 
 #endif

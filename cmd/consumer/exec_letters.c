@@ -1,9 +1,15 @@
 #include "cmd/consumer/exec_letters.h"
 #include "cmd/cli/connection/connect_servers.h"
 
+#include "client/admin/admin.h"
+#include "client/admin/admin_configs.h"
+#include "client/denials.h"
 #include "transfer/dead_letter.h"
 
 #include <inttypes.h>
+
+/* How long an unresponsive broker delays the start. */
+#define CONFIG_PATIENCE_MS 5000
 
 static int exec_letters_configure(struct client_config *config, const struct consumer_args *args,
 				  struct err *err)
@@ -30,6 +36,41 @@ static enum signals_reaction exec_letters_signalled(void *ctx, int number UNUSED
 	return SIGNALS_INTERRUPT;
 }
 
+/* Warns if the topic is missing and the broker is known not to create it. Fails only where
+ * consuming would: without metadata, or after a signal. */
+static int exec_letters_check_topic(struct consuming *k, struct err *err)
+{
+	const struct str topic = str_of(k->args->dead_letter);
+	const struct str key = STR_LIT("auto.create.topics.enable");
+	struct arena *a = &k->run->arena;
+	struct metadata_response *metadata;
+	int rc = admin_metadata(k->connection.client, &topic, 1, a, &metadata, err);
+
+	if (rc < 0 || metadata->topics_count != 1 || metadata->brokers_count == 0 ||
+	    metadata->topics[0].error_code != KERR_UNKNOWN_TOPIC_OR_PARTITION)
+		return rc;
+
+	const struct str broker = str_of(arena_printf(a, "%d", metadata->brokers[0].node_id));
+	const struct config_query query = {.type = CONFIG_RESOURCE_BROKER,
+					   .names = &broker,
+					   .count = 1,
+					   .keys = &key,
+					   .key_count = 1,
+					   .timeout_ms = CONFIG_PATIENCE_MS};
+	struct describe_configs_response_result *result;
+	struct err ignored = {0};
+
+	rc = admin_configs_read(k->connection.client, &query, a, &result, &ignored);
+	if (rc == E_INTERRUPTED)
+		return err_set(err, rc, "%s", err_text(rc));
+	if (rc == 0 && str_is_nocase(admin_configs_value(result, key), "false"))
+		output_warn(k->run,
+			    "dead-letter topic %.*s does not exist and %.*s is false, so a failed "
+			    "record will stop the run; create it with kavka topics create %.*s",
+			    STR(topic), STR(key), STR(topic));
+	return 0;
+}
+
 int exec_letters_open(struct exec_letters *l, struct consuming *k, struct err *err)
 {
 	/* The first letter may fall into an outage, which max.block.ms then bounds. */
@@ -51,7 +92,10 @@ int exec_letters_open(struct exec_letters *l, struct consuming *k, struct err *e
 		return rc;
 	k->signals.react = exec_letters_signalled;
 	k->signals.ctx = l;
-	return producer_new(&l->producer, c->client, &options, err);
+	denials_begin_probe();
+	rc = exec_letters_check_topic(k, err);
+	denials_end_probe();
+	return rc < 0 ? rc : producer_new(&l->producer, c->client, &options, err);
 }
 
 void exec_letters_close(struct exec_letters *l)

@@ -11,7 +11,8 @@ struct exec_letters {
 	const char *topic, *group;
 };
 
-/* `l` must be zeroed. From here on, k->signals also interrupts exec_letters_send(). */
+/* `l` must be zeroed. Waits for the brokers, to warn of a topic that is missing. From here on,
+ * k->signals also interrupts exec_letters_send(). */
 MUST_USE int exec_letters_open(struct exec_letters *l, struct consuming *k, struct err *err);
 /* Also after a failed exec_letters_open(), or without one. */
 void exec_letters_close(struct exec_letters *l);

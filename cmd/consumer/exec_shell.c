@@ -10,6 +10,8 @@
 #define SHELL_PATH "/bin/sh"
 /* From SIGTERM to SIGKILL. */
 #define TERMINATE_MS 2000
+/* No signal reports the exit of a process whose parent has died. */
+#define GROUP_POLL_MS 10
 
 /* Its standard input ends when kavka exits, in whatever way. A parent-death signal would reach only
  * the shell, and not what that has started. */
@@ -28,11 +30,8 @@ static NORETURN void guard_run(const volatile pid_t *guarded_pid)
 
 static void exec_shell_exited(struct exec_shell *s, int status)
 {
-	if (status != 0 || s->was_terminated)
-		kill(-s->pid, SIGKILL);
 	s->status = status;
 	s->pid = 0;
-	*s->guarded_pid = 0;
 }
 
 static void exec_shell_reap(uv_signal_t *handle, int number UNUSED)
@@ -126,7 +125,15 @@ int exec_shell_start(struct exec_shell *s, const char *command, struct str input
 
 static bool exec_shell_is_idle(void *ctx)
 {
-	return ((const struct exec_shell *)ctx)->pid == 0;
+	const struct exec_shell *s = ctx;
+
+	if (s->pid)
+		return false;
+	/* SIGTERM, ours or a service manager's, kills the shell at once, while the script that it
+	 * has started may be cleaning up. */
+	if (s->was_terminated || s->signal_number == SIGTERM)
+		return kill(-*s->guarded_pid, 0) < 0;
+	return true;
 }
 
 /* Whether the command has exited in time. A signal does not shorten the wait. */
@@ -134,20 +141,27 @@ static bool exec_shell_await(struct exec_shell *s, int64_t timeout_ms)
 {
 	int64_t end_ms = clock_mono_ms() + timeout_ms;
 
-	for (int64_t left_ms = timeout_ms; s->pid && left_ms > 0;
-	     left_ms = end_ms - clock_mono_ms())
-		(void)!client_wait(s->client, exec_shell_is_idle, s, left_ms);
-	return s->pid == 0;
+	while (!exec_shell_is_idle(s)) {
+		if (clock_mono_ms() >= end_ms)
+			return false;
+		(void)!client_wait(s->client, exec_shell_is_idle, s, GROUP_POLL_MS);
+	}
+	return true;
 }
 
 void exec_shell_stop(struct exec_shell *s, int64_t patience_ms)
 {
-	if (exec_shell_await(s, patience_ms))
-		return;
-	s->was_terminated = true;
-	kill(-s->pid, SIGTERM);
-	if (exec_shell_await(s, TERMINATE_MS))
-		return;
-	kill(-s->pid, SIGKILL);
-	exec_shell_exited(s, subprocess_wait(s->pid, &s->signal_number));
+	const pid_t group = *s->guarded_pid;
+
+	assert(group > 0);
+	if (!exec_shell_await(s, patience_ms) && s->pid) {
+		s->was_terminated = true;
+		kill(-group, SIGTERM);
+		exec_shell_await(s, TERMINATE_MS);
+	}
+	if (s->was_terminated || s->status != 0)
+		kill(-group, SIGKILL);
+	if (s->pid)
+		exec_shell_exited(s, subprocess_wait(s->pid, &s->signal_number));
+	*s->guarded_pid = 0;
 }

@@ -541,6 +541,16 @@ void taking_at_end(void *ctx, struct str topic, int32_t partition, int64_t offse
 		consumer_wake(k->consumer);
 }
 
+void taking_reopen(struct consuming *k, struct str topic, int32_t partition)
+{
+	struct range_part *part = range_part(&k->range, topic, partition);
+
+	k->is_done = false;
+	if (!part || (part->is_paused && consumer_pause(k->consumer, topic, partition, false) < 0))
+		return;
+	part->is_done = part->is_paused = false;
+}
+
 int taking_step(struct consuming *k, struct err *err)
 {
 	int rc = 0;

@@ -10,6 +10,8 @@
 MUST_USE int taking_begin(struct consuming *k, struct err *err);
 /* Between polls: gives new partitions their range; sets k->is_done when all have ended. */
 MUST_USE int taking_step(struct consuming *k, struct err *err);
+/* Records of the partition were given back, so neither it nor the run has ended. */
+void taking_reopen(struct consuming *k, struct str topic, int32_t partition);
 /* --timeout-ms is over: notes that, and returns E_TIMEOUT. */
 MUST_USE int taking_idle(struct consuming *k, struct err *err);
 void taking_fini(struct consuming *k);

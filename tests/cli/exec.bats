@@ -8,7 +8,7 @@ load terminal
 
 setup_file()
 {
-	suite_start group.consumer.heartbeat.interval.ms=200 \
+	suite_start auto.create.topics.enable=false group.consumer.heartbeat.interval.ms=200 \
 		group.consumer.min.heartbeat.interval.ms=200
 }
 
@@ -56,7 +56,7 @@ exits_with()
 	[ "$status" = "$1" ]
 }
 
-group_has() { kavka groups describe "$T" --json | jq -e "$1" >/dev/null; }
+group_has() { kavka groups describe "$T" --json | jq -en "input | $1" >/dev/null; }
 
 committed() { group_has "[.offsets | sort_by(.partition)[].currentOffset] == [$1]"; }
 
@@ -199,6 +199,8 @@ END
 	run -2 kavka consumer --include "$T.*" --exec true --dead-letter "$T.dead"
 	run -0 kavka consumer --include "$T" -e --exec true --dead-letter "$T.dead"
 	run -2 each ' '
+	run -2 each true --batch 2 --dead-letter "$T.dead"
+	run -2 each true --exec-timeout 30
 	run -2 each true --output csv
 	run -2 kavka consumer "$T" --retries 1
 	run -2 kavka share-consumer "$T" --exec true
@@ -307,4 +309,129 @@ shares_work()
 	wait_for 60 committed 1,0
 	[ "$(<ran)" = 1 ]
 	[ -z "$(letters)" ]
+}
+
+@test "exec: a stopped script can clean up after the shell above it has died" {
+	cat >job <<-'END'
+		trap 'sleep 0.2; rm lock; exit' TERM
+		sleep 300 &
+		echo $PPID >lock
+		wait
+	END
+	numbers 1
+	for sender in kavka service-manager; do
+		worker 'sh job && true'
+		wait_for 60 test -s lock
+		kill -TERM "${workers[0]}"
+		[ "$sender" = kavka ] || kill -TERM -- "-$(<lock)"
+		exits_with 143
+		[ ! -e lock ]
+	done
+	committed 0,0
+}
+
+@test "exec: --exec-timeout fails a command, whatever its status is then" {
+	numbers 1
+	run -1 each 'trap "exit 0" TERM; while :; do :; done' --exec-timeout 100ms
+	out "kavka consumer: $T-0@0: the command timed out after 100ms"
+	run -0 each cat --exec-timeout 1m --no-commit
+	out 1
+	run -0 each 'exec sleep 300' --exec-timeout 100ms --dead-letter "$T.dead"
+	[ "$(letters)" = 1 ]
+}
+
+@test "exec: --dead-letter-limit counts the dead letters since the last success" {
+	numbers 9
+	run -1 each 'grep -q 3' --dead-letter "$T.dead" --dead-letter-limit 2
+	out_has "$T-0@5: the command exited with status 1; stopping after 2 consecutive"
+	[ "$(letters | sort | xargs)" = "1 2 4 5" ]
+	committed 5,0
+}
+
+@test "exec: warns of a dead-letter topic that the broker will not create" {
+	[ -n "${BROKER_IS_OURS:-}" ] || skip "needs auto.create.topics.enable=false"
+	run -0 each true --dead-letter "$T.missing"
+	out_has "warning: dead-letter topic $T.missing does not exist"
+	run -0 each true --dead-letter "$T.dead"
+	out ""
+}
+
+@test "exec --batch: a batch ends when it is full, and at each kind of end" {
+	numbers 5
+	set -- 'echo $KAVKA_RECORD_COUNT: $(cat)' --batch 2
+	run -0 each "$@" --no-commit
+	out $'2: 1 2\n2: 3 4\n1: 5'
+	run -0 each "$@" --no-commit --grep '[^2]' -n 3
+	out $'2: 1 3\n1: 4'
+	run -0 each "$@" --no-commit --formatter-property print.offset=true -n 1
+	out '1: Offset:0 1'
+	run -0 kavka consumer "$T" -q --tail 3 --exec "$@"
+	out $'2: 3 4\n1: 5'
+	run -0 kavka consumer "$T" -q -p 0 -o 4 --timeout-ms 200 --exec "$@"
+	out '1: 5'
+	worker 'cat >>ran' --batch 100
+	wait_for 60 committed 5,0
+	seq 5 | diff - ran
+}
+
+@test "exec --batch: large records end a batch early" {
+	printf '%0500000d\n' {1..50} | kavka producer "$T" -p 0
+	each 'wc -l' --batch 100 | jq -es 'add == 50 and length > 1'
+}
+
+@test "exec --batch: a failure repeats the whole batch, in all its partitions" {
+	numbers 3 0
+	numbers 3 1
+	run -1 each false --batch 6
+	out_has "records from $T-"
+	committed 0,0
+	run -0 each 'cat >>ran.$KAVKA_ATTEMPT; [ $KAVKA_ATTEMPT = 2 ]' --batch 6 --retries 1
+	cmp ran.1 ran.2
+	[ "$(sort ran.2 | xargs)" = "1 1 2 2 3 3" ]
+	committed 3,3
+}
+
+@test "exec --batch: the default format stops before a tombstone or a line break" {
+	local offset=1
+
+	for value in null '"a\nb"' '"a\rb"'; do
+		printf '{"value":%s}\n' '"null"' "$value" | kavka producer "$T" -p 0 --input json
+		run -1 --separate-stderr each cat --batch 10
+		out null
+		err_has "$T-0@$offset: "
+		err_has "use --json"
+		committed "$offset,0"
+		run -0 each 'jq .value' --batch 10 --json
+		out "$value"
+		offset=$((offset + 2))
+	done
+}
+
+@test "exec --batch: a rebalance neither loses nor repeats records" {
+	local options=(--batch 7 --format '%p %s\n' --command-property heartbeat.interval.ms=10
+		--command-property partition.assignment.strategy=cooperative-sticky)
+
+	numbers 10 0
+	numbers 10 1
+	# The second member joins while the last batch is incomplete.
+	worker 'cat >>ran' "${options[@]}"
+	wait_for 60 test -s ran
+	worker 'cat >>ran' "${options[@]}"
+	wait_for 60 committed 10,10
+	printf '%s\n' {0,1}\ {1..10} | diff - <(sort -s -k 1,1 ran)
+}
+
+@test "consumer --exit: a member without partitions ends once the group has caught up" {
+	# The range assignor prefers the members whose ids sort first.
+	set -- --command-property heartbeat.interval.ms=50 --command-property client.id=a
+	for _ in 1 2; do
+		worker 'test -e go' --retries 100 "$@"
+	done
+	wait_for 60 group_has '[.members[].assignment | length] == [1, 1]'
+	kavka producer "$T" -p 0 --command-property "transactional.id=$T" <<<1
+	kavka consumer "$T" -G "$T" --exit >standby 2>&1 3>&- &
+	wait_for 60 grep -q "other members have all partitions" standby
+	touch go
+	wait $!
+	kavka wait --once --group "$T" --topic "$T" --caught-up
 }

@@ -95,7 +95,7 @@ def consumer_exec(q):
         records.remove(bad)
     else:
         rows = q.json(*failing, statuses=(1,))
-    rows += consume(q, *options, "--exec=cat")
+    rows += consume(q, *options, "--exec=cat", *(["--batch=3"] if retries else []))
     expect_printed(in_partition_order(rows), records, is_decoded=True)
     expect("retries", sum("; retry " in line for line in q.transcript), retries)
 

@@ -1,5 +1,6 @@
 #define SAY_PLACE "client/consumer"
 #include "client/consumer/consumer_int.h"
+#include "client/consumer/poll_limit.h"
 #include "client/guard/guard_int.h"
 
 #include "base/clock.h"
@@ -738,6 +739,11 @@ int consumer_poll(struct consumer *k, int64_t timeout_ms, struct consumer_batch 
 		}
 	}
 	return rc;
+}
+
+void consumer_set_poll_limit(struct consumer *k, size_t records_max)
+{
+	k->settings.records_max = records_max;
 }
 
 void consumer_wake(struct consumer *k)
