@@ -452,6 +452,7 @@ static void peek_resume(struct peek *p)
 	admin_batch_init(&p->round, p->client, p->fails_fast);
 	p->compressor = compressor_new();
 	p->is_done = false;
+	p->round_count = 0;
 	p->timer.fire = peek_round;
 	client_timer_start(p->client, &p->timer, 0);
 }
