@@ -133,7 +133,8 @@ static void check_clock(struct doctor *d, int32_t leader, int64_t their_ms, int6
 	int64_t size_ms = off_ms < 0 ? -off_ms : off_ms;
 	const char *subject = arena_printf(&d->run->arena, "controller %d", leader);
 
-	if (size_ms <= exact_ms + SKEW_WARN_MS)
+	d->clock_skew_ms = size_ms > exact_ms + SKEW_WARN_MS ? off_ms : 0;
+	if (d->clock_skew_ms == 0)
 		finding(d, LEVEL_OK, "clock", subject, NULL,
 			"its clock and this machine's differ by %" PRId64 " ms (+-%" PRId64
 			", by DescribeQuorum)",

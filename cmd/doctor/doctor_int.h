@@ -61,6 +61,7 @@ struct doctor {
 	struct hidden_topics hidden;
 	struct doctor_broker *brokers;
 	unsigned broker_count;
+	int64_t clock_skew_ms; /* how far the controller is ahead; 0: insignificant or unknown */
 
 	/* The checks gather the facts, and finding_causes() judges them at the end. */
 	struct inquiry inquiry;

@@ -179,6 +179,7 @@ static void observe(struct doctor *d, struct group_facts *facts)
 
 	arena_init(&scratch);
 	progress_start(&progress, "observing", "seconds", duration_ms / 1000);
+	progress.is_countdown = true;
 	for (int64_t done_ms = 0; done_ms < duration_ms; done_ms = clock_mono_ms() - begun_ms) {
 		progress_at(&progress, done_ms / 1000);
 		group_look(facts, &d->inquiry, &scratch);
@@ -201,6 +202,7 @@ void doctor_group(struct doctor *d, const char *id)
 
 	finding_section(d, "group %s", id);
 	group_facts_init(facts, str_of(id), &d->run->arena);
+	facts->clock_skew_ms = d->clock_skew_ms;
 	group_history_read(facts, &d->inquiry);
 	observe(d, facts);
 	if (group_look(facts, &d->inquiry, &d->run->arena)) {

@@ -98,6 +98,7 @@ struct unread_expiry {
 struct group_facts {
 	struct timeline timeline; /* its `to_ms` is the time of the last look */
 	enum { HISTORY_NONE, HISTORY_DENIED, HISTORY_PARTIAL, HISTORY_WHOLE } history;
+	int64_t clock_skew_ms; /* set by the caller: how far the cluster is ahead of this host */
 
 	/* The last look. */
 	struct group_view view;

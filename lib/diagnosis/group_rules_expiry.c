@@ -1,6 +1,8 @@
 /* What a group is about to lose. */
 #include "diagnosis/group_rules.h"
 
+#include "client/consumer/retention.h"
+
 #include <inttypes.h>
 
 #define RETENTION_BYTES_USE_MIN 0.8
@@ -96,12 +98,22 @@ static int64_t offsets_retained_since_ms(const struct group_facts *g)
 	return since_ms;
 }
 
+/* As after `kavka copy --keep-progress`. */
+static bool offsets_have_own_retention(const struct group_view *view)
+{
+	for (size_t i = 0; i < view->offset_count; i++)
+		if (retention_strip(view->offsets[i].metadata).len < view->offsets[i].metadata.len)
+			return true;
+	return false;
+}
+
 void rule_offsets_expiring(const struct facts *facts, struct finding *f)
 {
 	const struct group_facts *g = facts->group;
 	const struct timeline *t = &g->timeline;
 
-	if (g->offsets_retention_ms <= 0 || group_is_advancing(g))
+	if (g->offsets_retention_ms <= 0 || group_is_advancing(g) ||
+	    offsets_have_own_retention(&g->view))
 		return;
 
 	int64_t since_ms = offsets_retained_since_ms(g);
@@ -110,7 +122,7 @@ void rule_offsets_expiring(const struct facts *facts, struct finding *f)
 	enum certainty certainty = CAUSE_PROVEN;
 	const char *basis = "it has been inactive for at least";
 
-	/* The timeline is too short. A group that kept up has stopped at its first unread record. */
+	/* The timeline is too short. A group that kept up stopped at its first unread record. */
 	if (left_ms >= OFFSETS_MARGIN_MS && since_ms == t->from_ms && g->history != HISTORY_WHOLE &&
 	    oldest && oldest->age_ms < g->offsets_retention_ms) {
 		left_ms = g->offsets_retention_ms - oldest->age_ms;

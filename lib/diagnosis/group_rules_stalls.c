@@ -110,7 +110,8 @@ void rule_crash_loop(const struct facts *facts, struct finding *f)
 	assert(last);
 	finding_state(f, SEVERITY_WARN, CAUSE_LIKELY, group_subject(f, g),
 		      "members crash at or soon after offset %" PRId64 " of %s%s: the commit has "
-		      "not moved for %s while %s members joined and left, most recently %s",
+		      "not moved for %s while at least %s members joined and left, most "
+		      "recently %s",
 		      offset, partition, quote_more(f, partition_count, "stalled partition"),
 		      quote_duration(f, unchanged_ms), quote_count(f, count),
 		      cite_client(f, last->client_id, last->host));

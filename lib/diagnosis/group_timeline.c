@@ -192,6 +192,6 @@ bool group_look(struct group_facts *g, struct inquiry *q, struct arena *arena)
 		timeline_init(&g->timeline, g->view.id, q->arena);
 		g->history = HISTORY_NONE;
 	}
-	timeline_observe(&g->timeline, &g->view, clock_wall_ms());
+	timeline_observe(&g->timeline, &g->view, clock_wall_ms() + g->clock_skew_ms);
 	return look_at_inputs(g, q, arena, &g->lag_error) == 0;
 }

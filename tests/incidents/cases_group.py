@@ -2,8 +2,9 @@
 
 import time
 
+from confluent_kafka import Consumer, TopicPartition
 from stage import DAY_MS, HOUR_MS, MINUTE_MS, ago
-from table import OF_GROUP, OF_TOPIC, healthy, incident
+from table import OF_GROUP, OF_TOPIC, TOPIC, healthy, incident
 
 
 def mostly_one_key(i):
@@ -23,8 +24,24 @@ def set_quota(s, client_id, bytes_per_second):
 
 @incident(OF_GROUP, "crash-loop", "offset 12 of payments-1", is_short=True)
 def group_crash_loop(s):
+    s.start(group_initial_rebalance_delay_ms=1000)
     s.create(2)
     s.write(40, partition=1, value=lambda i: "poison" if i == 12 else "ok")
+    s.member("worker-a")
+
+
+@incident(OF_GROUP, "crash-loop", "offset 3 of payments-0")
+def group_crash_loop_among_other_commits(s):
+    """The history has several segments, and exceeds what a diagnosis may fetch."""
+    s.start(offsets_topic_num_partitions=1, offsets_topic_segment_bytes=1 << 20,
+            log_cleaner_min_compaction_lag_ms=HOUR_MS, group_initial_rebalance_delay_ms=3000)
+    s.create(20)
+    other = Consumer({"bootstrap.servers": s.address, "group.id": "other"})
+    s.callback(other.close)
+    for offset in range(500):
+        other.commit(offsets=[TopicPartition(TOPIC, i, offset, "x" * 1000) for i in range(20)],
+                     asynchronous=False)
+    s.write(4, partition=0, value=lambda i: "poison" if i == 3 else "ok")
     s.member("worker-a")
 
 

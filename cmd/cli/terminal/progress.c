@@ -69,6 +69,9 @@ const char *progress_line(struct progress *p, int64_t done, int64_t now_ms, stru
 	if (p->total > 0)
 		percent = arena_printf(arena, "%3d%%  ",
 				       (int)((double)MIN(done, p->total) * 100 / (double)p->total));
+	if (p->is_countdown)
+		return arena_printf(arena, "%s  %.4s%s", p->what, percent,
+				    progress_left(p->total - done, 1, arena));
 	if (p->bytes > 0)
 		byte_rate = arena_printf(
 			arena, "  %s/s",

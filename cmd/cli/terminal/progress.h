@@ -36,6 +36,8 @@ struct progress {
 	int64_t bytes;    /* handled by this run besides the count, for a second rate; 0: none */
 	const char *note; /* ends the line; NULL: none */
 
+	bool is_countdown; /* of seconds: only the share and the time left are shown */
+
 	struct progress_sample base, next_base; /* rates are measured from `base` */
 	int64_t redraw_ms;
 	bool is_on, is_drawn;

@@ -338,6 +338,13 @@ static void offsets_of_a_nightly_job_do_not_expire(void **state UNUSED)
 	/* The consumer protocol counts from the commit. */
 	g.view.type = GROUP_CONSUMER;
 	expect("offsets-expiring ");
+
+	static struct position retained;
+
+	retained.metadata = STR_LIT("retained=0,0,AAAAAAAAAAAAAAAAAAAAAQ,cluster ");
+	g.view.offsets = &retained;
+	g.view.offset_count = 1;
+	expect("");
 }
 
 static void only_continuing_commits_excuse_an_empty_group(void **state UNUSED)
