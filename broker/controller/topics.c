@@ -4,7 +4,7 @@
 #include "base/fault.h"
 #include "base/java_string.h"
 #include "base/os/libc.h"
-#include "base/say.h"
+#include "base/say_event.h"
 #include "metadata/tombstone.h"
 #include "wire/errors.h"
 
@@ -480,8 +480,9 @@ static void create_answer(struct change *ch, struct controller_op *op,
 	if (refusal.error) {
 		result->topic_id = (struct uuid){0};
 	} else if (!((const struct create_topics_request *)op->request)->validate_only) {
-		say_info("topic %.*s created: %d partitions, replication factor %d",
-			 STR(result->name), result->num_partitions, result->replication_factor);
+		say_event("topic creation",
+			  "topic %.*s created: %d partitions, replication factor %d",
+			  STR(result->name), result->num_partitions, result->replication_factor);
 	}
 }
 
@@ -620,7 +621,7 @@ static struct refusal delete_topic(struct change *ch, struct controller_op *op,
 		return refusal;
 	WIRE_INIT(remove_topic_record, &r);
 	r.topic_id = d->id;
-	say_info("topic %.*s deleted", STR(d->name));
+	say_event("topic deletion", "topic %.*s deleted", STR(d->name));
 	change_add(ch, &remove_topic_record_desc, 0, &r);
 	return ACCEPTED;
 }

@@ -2,7 +2,7 @@
 #include "group/share/group.h"
 
 #include "base/mem.h"
-#include "base/say.h"
+#include "base/say_event.h"
 
 #include <stdio.h>
 #include <strings.h>
@@ -237,7 +237,7 @@ void group_delete(struct coordinator *base, struct coordinator_call *call)
 		delete_written(&d->call.wait, error);
 		return;
 	}
-	say_info("group %.*s: deleted", STR(d->group_id));
+	say_event("group deletion", "group %.*s: deleted", STR(d->group_id));
 	assert(!group_find(gp, d->group_id));
 	coordinator_wait(&gp->base, &d->call.wait, delete_written);
 }

@@ -2,7 +2,7 @@
 #include "base/blocking.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/say.h"
+#include "base/say_event.h"
 #include "log/cleaner.h"
 #include "log/disk_queue.h"
 #include "log/log_int.h"
@@ -244,7 +244,10 @@ struct retention {
 	bool by_size, by_time;
 };
 
-/* 1: segment `index` is to go. */
+/* Why a segment is deleted, as bits of log.retention_reasons. */
+enum { EXPIRED_BY_START = 1, EXPIRED_BY_SIZE = 2, EXPIRED_BY_TIME = 4, EXPIRED_BY_DAMAGE = 8 };
+
+/* Returns EXPIRED_BY_* if segment `index` is to be deleted, 0 if not, or an error. */
 static int segment_has_expired(struct log *log, const struct retention *r, size_t index)
 {
 	struct segment *s = log->segments[index];
@@ -259,9 +262,9 @@ static int segment_has_expired(struct log *log, const struct retention *r, size_
 	 * would ever roll it. */
 	if (end_offset <= log->start_offset &&
 	    (index + 1 < log->segment_count || !log_has_room(log)))
-		return 1;
+		return EXPIRED_BY_START;
 	if (r->by_size && r->surplus_bytes >= s->size_bytes)
-		return 1;
+		return EXPIRED_BY_SIZE;
 	if (!r->by_time)
 		return 0;
 	rc = segment_max_timestamp(s, NULL);
@@ -269,7 +272,7 @@ static int segment_has_expired(struct log *log, const struct retention *r, size_
 		rc = segment_verify_max_timestamp(s);
 	if (rc < 0)
 		return rc;
-	return r->now_ms - segment_newest_ms(s) > log->config->retention_ms;
+	return r->now_ms - segment_newest_ms(s) > log->config->retention_ms ? EXPIRED_BY_TIME : 0;
 }
 
 /* A damaged segment that has a copy needs no repair: it goes, with those before it. */
@@ -298,14 +301,16 @@ static int count_expired(struct log *log, size_t count_max, size_t *count, bool 
 	};
 
 	for (*count = 0; *count < MIN(log->segment_count, count_max); (*count)++) {
-		int rc = *count < superseded_count ? 1 : segment_has_expired(log, &r, *count);
+		int rc = *count < superseded_count ? EXPIRED_BY_DAMAGE
+						   : segment_has_expired(log, &r, *count);
 
 		if (rc < 0)
 			return rc;
-		*awaits_copy = rc == 1 && is_tiered &&
+		*awaits_copy = rc > 0 && is_tiered &&
 			       log_segment_end(log, *count) > log_copied_end_offset(log);
 		if (rc == 0 || *awaits_copy)
 			break;
+		log->retention_reasons |= (unsigned)rc;
 		r.surplus_bytes -= log->segments[*count]->size_bytes;
 	}
 	return 0;
@@ -403,6 +408,25 @@ static void retention_charge(struct log_pool *pool, size_t segment_count)
 	pool->retention_resume_us = env_mono_us(pool->env) + RETENTION_PAUSE_MS * 1000;
 }
 
+static const char *retention_reason(const struct log *log)
+{
+	bool is_tiered = log->tiering == LOG_TIERING_ON;
+
+	switch (log->retention_reasons & (EXPIRED_BY_SIZE | EXPIRED_BY_TIME)) {
+	case EXPIRED_BY_SIZE:
+		return is_tiered ? "local.retention.bytes exceeded" : "retention.bytes exceeded";
+	case EXPIRED_BY_TIME:
+		return is_tiered ? "local.retention.ms exceeded" : "retention.ms exceeded";
+	case EXPIRED_BY_SIZE | EXPIRED_BY_TIME:
+		return is_tiered ? "local.retention.bytes and local.retention.ms exceeded"
+				 : "retention.bytes and retention.ms exceeded";
+	default: break;
+	}
+	if (log->retention_reasons & EXPIRED_BY_DAMAGE)
+		return "remote storage has a copy of a damaged segment";
+	return "below the log start offset";
+}
+
 /* Deletes the first `count` segments, which are below the local start. */
 static int retention_delete(struct log *log, size_t count, struct err *err)
 {
@@ -417,9 +441,14 @@ static int retention_delete(struct log *log, size_t count, struct err *err)
 	rc = log_wants_start_checkpoint(log) ? 0 : log_unmark_start(log);
 	if (rc < 0)
 		return log_error(log, rc, err, "removing the start mark");
-	say_info("%s: deleted %zu segments from offset %" PRId64 ", now starting at %" PRId64 "%s",
-		 log->name, count, before, log->start_offset,
-		 log->remote_start_offset >= 0 ? " locally" : "");
+	say_event("segment deletion",
+		  "%s: deleted %zu segments from offset %" PRId64 ", now starting at %" PRId64
+		  "%s: %s",
+		  log->name, count, before, log->start_offset,
+		  log->remote_start_offset >= 0 ? " locally" : "", retention_reason(log));
+	/* The start may have run ahead, and then the next steps delete for the same reasons. */
+	if (log_segment_index(log, log->start_offset) == 0)
+		log->retention_reasons = 0;
 	assert_slow((log_check(log), true));
 	return 0;
 }

@@ -499,6 +499,7 @@ struct log {
 	int64_t synced_snapshot_offset;	/* retention has requested syncs up to this snapshot */
 	int retention_wait_ms;		/* until an unfinished retention continues; else 0 */
 	int64_t retention_end_offset;	/* it deletes no segment that ends above this */
+	unsigned retention_reasons;     /* why it has moved the start; for the log line */
 	struct list_node index_link;	/* of the pool's index_queue */
 	struct list_node epochs_link;	/* of its epochs_queue */
 	int64_t flushed_ms, retained_ms, expired_ms;	/* when that ran last */

@@ -3,7 +3,7 @@
 #include "remote/remote_int.h"
 
 #include "base/mem.h"
-#include "base/say.h"
+#include "base/say_event.h"
 #include "metadata/tombstone.h"
 
 #include <inttypes.h>
@@ -96,8 +96,9 @@ static void deletion_finish(struct deletion *d)
 		return;
 	}
 	remote_count(rp, REMOTE_DELETE_REQUESTS, (int64_t)count);
-	say_info("%s-%d: deleted %zu remote segments from offset %" PRId64, rp->topic,
-		 rp->key.index, count, deleted[0]->start_offset);
+	say_event("remote segment deletion",
+		  "%s-%d: deleted %zu remote segments from offset %" PRId64, rp->topic,
+		  rp->key.index, count, deleted[0]->start_offset);
 	d->write.done = deletion_end;
 	metadata_topic_write(rp, &d->write, deleted, count, REMOTE_DELETE_FINISHED);
 }
@@ -311,9 +312,18 @@ static void expire_retain(struct remote_partition *rp, struct partition *p, int6
 		return;
 	}
 	rp->retain_at_ms = now_ms + task_interval_ms(rp->remote);
+	int64_t by_time = catalog_retained_start(&rp->catalog, &lineage, &retention);
+
 	if (c->retention_bytes >= 0)
 		retention.bytes_max = c->retention_bytes - local.closed_bytes - local.active_bytes;
-	partition_move_start(p, catalog_retained_start(&rp->catalog, &lineage, &retention));
+	int64_t start_offset = catalog_retained_start(&rp->catalog, &lineage, &retention);
+
+	if (start_offset > retention.start_offset)
+		say_event("remote retention",
+			  "%s-%d: remote segments before offset %" PRId64 " expire: %s exceeded",
+			  rp->topic, rp->key.index, start_offset,
+			  start_offset > by_time ? "retention.bytes" : "retention.ms");
+	partition_move_start(p, start_offset);
 	if (p->log && c->tiering == LOG_TIERING_ON) {
 		int64_t bytes_max = c->retention_bytes >= 0 ? c->retention_bytes : INT64_MAX;
 

@@ -2,7 +2,7 @@
 #include "server/server_int.h"
 
 #include "base/mem.h"
-#include "base/say.h"
+#include "base/say_event.h"
 #include "config/config_translated.h"
 #include "group/group.h"
 #include "metadata/only_voter.h"
@@ -91,6 +91,30 @@ static unsigned unclean_elections(const struct image_topic *before, const struct
 	return count;
 }
 
+/* Internal topics have their own limit, or their many partitions would use up that of the rest. */
+static void say_leader_changes(const struct image_topic *before, const struct image_topic *after)
+{
+	const char *kind = topic_is_internal(after->name) ? "leader change of an internal topic"
+							  : "leader change";
+
+	for (int32_t i = 0; i < before->partition_count; i++) {
+		const struct image_partition *was = &before->partitions[i];
+		const struct image_partition *p = image_partition(after, i);
+
+		if (!p || p->leader == was->leader)
+			continue;
+		if (p->leader == NO_LEADER)
+			say_event(kind, "%.*s-%d: leader changed from %d to none, leader epoch %d",
+				  STR(after->name), i, was->leader, p->leader_epoch);
+		else if (was->leader == NO_LEADER)
+			say_event(kind, "%.*s-%d: leader changed from none to %d, leader epoch %d",
+				  STR(after->name), i, p->leader, p->leader_epoch);
+		else
+			say_event(kind, "%.*s-%d: leader changed from %d to %d, leader epoch %d",
+				  STR(after->name), i, was->leader, p->leader, p->leader_epoch);
+	}
+}
+
 /* A topic that is gone has no counters any more, unless another of its name is there. */
 static void shard_topic_changed(void *ctx, const struct image_topic *before,
 				const struct image_topic *after)
@@ -101,6 +125,10 @@ static void shard_topic_changed(void *ctx, const struct image_topic *before,
 		checkpoints_left(shard_impl(s)->server);
 	if (s->control)
 		s->metrics->unclean_elections += unclean_elections(before, after);
+	/* A starting node replays old changes, and a stopping one gives up all its leaderships. */
+	if (s->control && before && after && atomic_load(&shard_impl(s)->server->is_ready) &&
+	    !atomic_load(&s->broker->is_stopping))
+		say_leader_changes(before, after);
 	if (!after && !image_topic_by_name(s->image, before->name))
 		metrics_forget_topic(s->metrics, before->name);
 }
