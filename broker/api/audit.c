@@ -51,8 +51,11 @@ static void audit(struct request *r, const char *action, enum acl_resource type,
 		.host = str_of(r->client_host),
 		.client_id = r->client_id,
 	};
+	/* A broker sends its automatic creations without an envelope, under its own principal. */
+	bool is_auto_creation =
+		r->api->key == API_CREATE_TOPICS && r->listener_type == LISTENER_CONTROLLER;
 
-	if (request_is_forwarded(r))
+	if (request_is_forwarded(r) || is_auto_creation)
 		history_log_change(&change);
 	else
 		history_record_change(r->shard, &change);
@@ -201,6 +204,11 @@ static void audit_elections(struct request *r)
 static void audit_delete_groups(struct request *r)
 {
 	audit_each(r, ACTION_DELETE_GROUP, ACL_GROUP, "Results", "GroupId");
+}
+
+void audit_reset(struct request *r, struct str group_id)
+{
+	audit(r, ACTION_RESET_OFFSETS, ACL_GROUP, group_id, "");
 }
 
 static bool count_success(void *count, int16_t error)

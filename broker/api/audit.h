@@ -12,5 +12,7 @@ void audit_request(struct request *r);
 
 /* For the handler of config changes, which rewrites its request. */
 void audit_configs(struct request *r, const struct alteration *alteration);
+/* For an OffsetCommit that the coordinator takes for a reset. */
+void audit_reset(struct request *r, struct str group_id);
 
 #endif

@@ -1,5 +1,6 @@
 /* OffsetCommit, TxnOffsetCommit and OffsetDelete: which partitions there are, then the coordinator.
  */
+#include "api/audit.h"
 #include "api/handlers.h"
 #include "group/group.h"
 #include "metadata/image.h"
@@ -56,6 +57,14 @@ static void commit_add_topic(struct request *r, struct offset_commit_call *c,
 	}
 }
 
+static void commit_finish(struct request *r, struct coordinator_call *call)
+{
+	const struct offset_commit_call *c = CONTAINER_OF(call, struct offset_commit_call, call);
+
+	if (c->is_reset && message_has_error(r->api->response, r->response, KERR_NONE))
+		audit_reset(r, c->request->group_id);
+}
+
 void handle_offset_commit(struct request *r)
 {
 	const struct offset_commit_request *in = r->body;
@@ -76,7 +85,7 @@ void handle_offset_commit(struct request *r)
 	/* The group is not touched for nothing. */
 	if (c->item_count > 0)
 		coordinator_request(r, COORDINATOR_GROUP, in->group_id, group_offset_commit,
-				    &c->call, NULL);
+				    &c->call, commit_finish);
 	request_done(r);
 }
 

@@ -305,6 +305,9 @@ static void metadata_create(struct shard_call *call)
 	w->creation.call = (struct shard_call){.back = metadata_created, .keeper = &r->arena};
 	if (w->creation.name_count > 0 &&
 	    config_bool(r->shard->config, CONFIG_KAVKA_AUTO_CREATE_TOPICS_WAIT)) {
+		w->creation.principal = str_of(r->principal);
+		w->creation.host = str_of(r->client_host);
+		w->creation.client_id = r->client_id;
 		control_await_topics(r->shard, &w->creation);
 		return;
 	}

@@ -11,6 +11,8 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "control_plane/control_int.h"
+#include "shard/history.h"
+#include "wire/history.h"
 
 #define SAY_PLACE "broker/controller"
 
@@ -39,6 +41,7 @@ struct auto_create {
 	struct control *control;
 	struct controller_op op;
 	struct arena arena;
+	struct history_event change; /* no action: no client has named the topic */
 	bool takes_dead_letters;
 	bool follows_deletion;
 	enum auto_create_state state;
@@ -176,6 +179,8 @@ static void auto_create_done(struct controller_op *op)
 	} else if (result->error_code && result->error_code != KERR_TOPIC_ALREADY_EXISTS) {
 		auto_create_failed(a, result->error_code, result->error_message);
 	} else {
+		if (result->error_code == KERR_NONE && a->change.action)
+			history_record_change(a->control->shard, &a->change);
 		a->state = AUTO_CREATE_CREATED;
 		a->until_us = env_mono_us(a->control->env) + CREATED_US;
 	}
@@ -302,6 +307,26 @@ static bool topics_are_settled(const struct control *c, const struct topics_wait
 	return true;
 }
 
+static struct auto_create *auto_create_for(const struct topics_wait *w, struct str topic_name)
+{
+	struct auto_create *a = auto_create_new(topic_name);
+	struct str client_id = {w->client_id.data,
+				MIN(w->client_id.len, HISTORY_TEXT_BYTES_MAX + 1)};
+
+	if (str_is_null(w->principal))
+		return a;
+	a->change = (struct history_event){
+		.action = ACTION_CREATE_TOPIC,
+		.resource_type = ACL_TOPIC,
+		.name = str_of(a->name),
+		.detail = STR_LIT("auto-created"),
+		.principal = str_dup(&a->arena, w->principal),
+		.host = str_dup(&a->arena, w->host),
+		.client_id = str_dup(&a->arena, client_id),
+	};
+	return a;
+}
+
 static void topics_wanted(struct shard_call *call, struct shard *on)
 {
 	struct topics_wait *w = CONTAINER_OF(call, struct topics_wait, call);
@@ -310,7 +335,7 @@ static void topics_wanted(struct shard_call *call, struct shard *on)
 	if (!c)
 		return;
 	for (size_t i = 0; i < w->name_count; i++)
-		auto_create_arrived(c, auto_create_new(w->names[i]));
+		auto_create_arrived(c, auto_create_for(w, w->names[i]));
 	control_pump_soon(c);
 	if (topics_are_settled(c, w))
 		return;

@@ -165,6 +165,7 @@ struct topics_wait {
 	struct shard_call call;
 	const struct str *names;
 	size_t name_count;
+	struct str principal, host, client_id; /* who named them; null: the broker itself */
 
 	/* control's own */
 	struct list_node link;

@@ -96,6 +96,7 @@ struct offset_commit_call {
 	struct offset_commit_item *items;
 	size_t item_count;
 	struct offset_commit_txn txn;
+	bool is_reset; /* result: it looks like an administrator's commit */
 };
 void group_offset_commit(struct coordinator *c, struct coordinator_call *call);
 

@@ -191,6 +191,7 @@ struct group {
 	struct roster *roster;		/* NULL: it is of the classic protocol */
 	bool is_recorded;		/* its GroupMetadata record is in the log */
 	bool new_member_added;
+	bool is_standalone; /* a non-member has advanced offsets since a member last did */
 	bool has_trigger; /* of the rebalance that is about to start: trigger.h */
 	int64_t initial_delay_ms, initial_left_ms;	/* of the first rebalance */
 	struct timer join_timer, sync_timer;

@@ -268,6 +268,29 @@ static bool commit_has_to_ask(struct group_partition *gp, struct offset_commit_c
 	return true;
 }
 
+/* The protocol does not distinguish a reset from the commit of a consumer that assigns partitions
+ * itself. But such a consumer only advances, again and again, and its group has had no members. */
+static void commit_detect_reset(struct group *g, struct offset_commit_call *c)
+{
+	bool has_had_members = g->roster || g->generation > 0;
+	bool rewinds = false, advances = false;
+
+	if (c->request->member_id.len > 0) {
+		g->is_standalone = false;
+		return;
+	}
+	for (size_t i = 0; i < c->item_count; i++) {
+		const struct offset_commit_item *item = &c->items[i];
+		const struct group_offset *o =
+			group_offset(g, item->topic, item->in->partition_index);
+
+		rewinds |= o && item->in->committed_offset < o->latest.offset;
+		advances |= !o || item->in->committed_offset > o->latest.offset;
+	}
+	c->is_reset = rewinds || (advances && has_had_members && !g->is_standalone);
+	g->is_standalone |= advances && !rewinds;
+}
+
 void group_offset_commit(struct coordinator *base, struct coordinator_call *call)
 {
 	struct group_coordinator *gc = group_coordinator_of(base);
@@ -283,6 +306,8 @@ void group_offset_commit(struct coordinator *base, struct coordinator_call *call
 		error = group_commit_error(g, c);
 	if (error == KERR_NONE && commit_has_to_ask(gp, c))
 		return;
+	if (error == KERR_NONE && g && str_is_null(c->txn.transactional_id))
+		commit_detect_reset(g, c);
 	if (error == KERR_NONE)
 		error = group_commit_write(gp, c);
 	if (error != KERR_NONE) {
