@@ -39,6 +39,7 @@ struct lifecycle {
 	unsigned cordoned_dirs; /* bits by options.log_dirs: as last told, or about to be */
 	struct uuid *offline_dirs;
 	size_t offline_count, offline_cap;
+	enum kafka_error rejection; /* of the last registration, by an active controller */
 };
 
 /* Ids for producers, out of a block that the controller gave this broker. */

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "control_plane/control_int.h"
+#include "control_plane/peer_errors.h"
 #include "metadata/features.h"
 #include "metadata/features.h"
 
@@ -124,9 +125,13 @@ static const struct image_broker *life_registration(const struct control *c)
 static void life_refused(struct control *c, enum kafka_error error)
 {
 	struct lifecycle *l = &c->life;
+	bool is_unanswered = error == KERR_REQUEST_TIMED_OUT || error == KERR_NOT_CONTROLLER;
 
+	l->rejection = is_unanswered ? KERR_NONE : error;
+	if (is_unanswered)
+		say_warn("no controller responds to this broker's registration");
 	/* after a crash the session of the process before lasts a few seconds more */
-	if (error != KERR_DUPLICATE_BROKER_REGISTRATION || l->refusals == 0)
+	else if (error != KERR_DUPLICATE_BROKER_REGISTRATION || l->refusals == 0)
 		say_warn("the controller rejected this broker's registration: %s%s",
 			 kafka_error_name(error),
 			 error == KERR_DUPLICATE_BROKER_REGISTRATION
@@ -152,6 +157,7 @@ static void life_registered(struct controller_op *op)
 	}
 	l->last_answer_us = env_mono_us(c->env);
 	l->refusals = 0;
+	l->rejection = KERR_NONE;
 	l->broker_epoch = response->broker_epoch;
 	l->next_us = 0;
 	if (l->state == LIFE_STARTING)
@@ -445,9 +451,9 @@ static void life_tick_starting(struct control *c)
 
 	if (env_mono_us(c->env) < c->life.register_until_us)
 		return;
-	err_set(&err, E_TIMEOUT,
-		"this broker was not registered within initial.broker.registration.timeout.ms (is "
-		"a majority of the controllers running?)");
+	(void)control_is_refused(c, &err);
+	err_add(&err, E_TIMEOUT,
+		"this broker was not registered within initial.broker.registration.timeout.ms");
 	control_fatal(c, &err);
 }
 

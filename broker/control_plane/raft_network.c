@@ -4,6 +4,7 @@
 #include "base/say.h"
 #include "config/config_translated.h"
 #include "control_plane/control_int.h"
+#include "control_plane/peer_errors.h"
 #include "shard/channel.h"
 
 #include <errno.h>
@@ -23,6 +24,7 @@ struct raft_way {
 	struct channel *channel;
 	unsigned call_count; /* under way */
 	int64_t used_us;
+	struct peer_error error;
 };
 
 /* One request of raft, until its answer. */
@@ -98,6 +100,8 @@ static void raft_call_done(struct channel_request *rq, int rc, const struct err 
 		say_debug("%s: %s", api_by_key((int)rq->api)->name, err_message(err));
 	}
 	if (!c->net->is_closing) {
+		peer_error_update(&call->way->error, c, call->way->host, call->way->port, rq, rc,
+				  err);
 		if (rc == 0)
 			departure_responded(c, call->way->node_id, call->sent_us);
 		else if ((rc == -ECONNREFUSED || rc == E_CLOSED) && call->way->node_id >= 0)
@@ -131,6 +135,18 @@ static void control_raft_send(void *ctx, const struct raft_request *request)
 	};
 	c->net->stats.requests++;
 	channel_send(call->way->channel, &call->rq);
+}
+
+const struct err *control_peer_error(const struct control *c, const char *host, int port)
+{
+	const struct raft_way *way, *latest = NULL;
+
+	/* An address may be in use both as a bootstrap server and as a voter. */
+	LIST_FOREACH (&c->net->ways, way, struct raft_way, link)
+		if (way->port == port && strcmp(way->host, host) == 0 &&
+		    (!latest || way->used_us > latest->used_us))
+			latest = way;
+	return latest && latest->error.err.code < 0 ? &latest->error.err : NULL;
 }
 
 void control_stats(const struct control *c, struct control_stats *out)

@@ -209,6 +209,8 @@ int32_t raft_leader_id(const struct raft *r);      /* -1: none known */
 int64_t raft_leaderless_us(const struct raft *r);
 /* Whether this node is the only voter. */
 bool raft_is_alone(const struct raft *r);
+/* Whether there is no leader because the only voter is this node under another directory id. */
+bool raft_has_replaced_only_voter(const struct raft *r);
 /* Which voters do not answer, and how many must run: one line for whoever waits for a leader. */
 void raft_describe_leaderless(const struct raft *r, char *text, size_t size);
 int64_t raft_epoch_start(const struct raft *r);    /* leader only */

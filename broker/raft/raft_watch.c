@@ -39,6 +39,12 @@ void raft_heard(struct raft *r, const struct raft_link *link)
 
 /* ---- No leader ------------------------------------------------------------------------------- */
 
+bool raft_has_replaced_only_voter(const struct raft *r)
+{
+	return !r->is_voter && r->peer_count == 1 &&
+	       r->peers[0].link.node_id == r->options.node_id && raft_leader_id(r) < 0;
+}
+
 void raft_describe_leaderless(const struct raft *r, char *text, size_t size)
 {
 	size_t len = 0, missing = 0;
@@ -47,6 +53,17 @@ void raft_describe_leaderless(const struct raft *r, char *text, size_t size)
 		(void)snprintf(text, size,
 			       "the quorum was recovered on another controller, which this node "
 			       "must reach first");
+		return;
+	}
+	if (raft_has_replaced_only_voter(r)) {
+		char old_id[UUID_TEXT_LEN + 1];
+
+		(void)snprintf(
+			text, size,
+			"the only voter is this node with the directory id %s, which it had "
+			"before it was formatted again: restore its meta.properties, or stop "
+			"it and run kavka storage recover-quorum",
+			uuid_format(r->peers[0].directory_id, old_id));
 		return;
 	}
 	text[0] = '\0';

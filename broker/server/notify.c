@@ -1,7 +1,10 @@
 #include "server/notify.h"
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/say.h"
+#include "control_plane/peer_errors.h"
+#include "server/server_int.h"
 
 #include <errno.h>
 #include <stddef.h>
@@ -12,6 +15,17 @@
 #include <unistd.h>
 
 #define SAY_PLACE "broker/server"
+
+/* Long enough to ask every controller, even if the request to one of them times out. */
+#define JOIN_GRACE_MS 3000
+#define JOIN_POLL_MS 20
+
+static const char *notify_path(void)
+{
+	const char *path = getenv("NOTIFY_SOCKET");
+
+	return path && path[0] ? path : NULL;
+}
 
 static int notify_send_to(const char *path, const char *state)
 {
@@ -37,12 +51,54 @@ static int notify_send_to(const char *path, const char *state)
 
 void notify_send(const char *state)
 {
-	const char *path = getenv("NOTIFY_SOCKET");
+	const char *path = notify_path();
 
-	if (!path || !path[0])
+	if (!path)
 		return;
 	int rc = notify_send_to(path, state);
 
 	if (rc < 0)
 		say_warn("cannot notify the service manager at %s: %s", path, err_text(rc));
+}
+
+struct join_state {
+	bool has_joined, is_refused;
+	struct err why;
+};
+
+static void join_inspect(struct server_shard *s, void *arg)
+{
+	struct join_state *join = arg;
+
+	join->has_joined = atomic_load(&s->server->is_ready) && !s->shard.is_image_stale;
+	join->is_refused = control_is_refused(s->shard.control, &join->why);
+}
+
+int notify_joining(struct server *server, struct err *err)
+{
+	int64_t timeout_ms =
+		config_i64(server->config, CONFIG_INITIAL_BROKER_REGISTRATION_TIMEOUT_MS);
+	int64_t started_ms = clock_mono_ms(), due_ms = started_ms + JOIN_GRACE_MS;
+
+	while (notify_path() && !stop_is_asked()) {
+		int64_t now_ms = clock_mono_ms();
+		struct join_state join;
+
+		shard_run(&server->shards[0], join_inspect, &join);
+		if (join.has_joined)
+			break;
+		/* A broker has this deadline anyway, for its registration. */
+		if (join.is_refused && !config_is_broker(server->config) &&
+		    now_ms - started_ms >= timeout_ms)
+			return err_set(err, join.why.code, "%s", err_message(&join.why));
+		/* One timeout between two refusals does not mean that the quorum has gone. */
+		if (join.is_refused)
+			due_ms = now_ms + JOIN_GRACE_MS;
+		if (now_ms >= due_ms) {
+			notify_send("READY=1\nSTATUS=Joining the cluster");
+			break;
+		}
+		uv_sleep(JOIN_POLL_MS);
+	}
+	return 0;
 }

@@ -373,7 +373,8 @@ static int server_start_shards(struct server *server, struct err *err)
 
 static void server_on_fatal(void *ctx UNUSED, const struct err *err)
 {
-	say_error("the metadata log failed, shutting down: %s", err_message(err));
+	say_error("%sshutting down: %s", err->code == E_TIMEOUT ? "" : "the metadata log failed, ",
+		  err_message(err));
 	_exit(1);
 }
 
@@ -533,11 +534,11 @@ static int server_start(struct server *server, const struct server_options *opti
 	shard_run(&server->shards[0], server_start_control, &begin);
 	if (begin.rc < 0)
 		return begin.rc;
-	/* The other voters may be started only after this node's start has returned. */
-	if (!begin.is_only_voter)
-		notify_send("READY=1\nSTATUS=Joining the cluster");
-	stop_wait_until_ready(server);
-	return 0;
+	if (!begin.is_only_voter && config_is_broker(server->config))
+		rc = notify_joining(server, err);
+	if (rc == 0)
+		stop_wait_until_ready(server);
+	return rc;
 }
 
 static void server_fini(struct server *server)
@@ -595,8 +596,12 @@ int server_run(const struct server_options *options, struct err *err)
 	if (rc == 0 && !stop_is_asked()) {
 		server_log_started(&server);
 		server_ready_line(&server);
-		notify_send("READY=1\nSTATUS=Serving");
+		/* A dedicated controller is ready once it listens, before it has joined. */
+		if (!config_is_broker(server.config))
+			rc = notify_joining(&server, err);
 	}
+	if (rc == 0 && !stop_is_asked())
+		notify_send("READY=1\nSTATUS=Serving");
 	if (rc == 0)
 		stop_wait_until_asked();
 	/* Once the control plane runs, clients may be served: an orderly stop then. */
