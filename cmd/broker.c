@@ -211,7 +211,8 @@ static void *broker_watch_registry(void *ctx UNUSED)
 static int broker_start_registry(struct run *run, const struct broker_args *args,
 				 const struct props *configs, struct err *err)
 {
-	struct registry_child child = {.listen = args->registry, .log_format = args->log_format};
+	struct registry_child child = {
+		.listen = args->registry, .log_format = args->log_format, .binds_first = true};
 	int rc = broker_own_address(run, configs, &child.bootstrap_servers, err);
 	sigset_t all, before;
 	pthread_t thread;

@@ -1,11 +1,13 @@
 /* registry serve: run a schema registry. */
 #include "cmd/cli/connection/name_prefix.h"
 #include "cmd/cli/connection/protect.h"
+#include "cmd/cli/process/registry_child.h"
 #include "cmd/cli/process/signals.h"
 #include "cmd/registry/registry_int.h"
 
 #include "base/limits.h"
 #include "base/say.h"
+#include "base/subprocess.h"
 #include "base/text_file.h"
 #include "client/transient.h"
 #include "output/print.h"
@@ -83,6 +85,8 @@ static int serve_options(struct run *run, const struct serve_args *args, struct 
 	*out = (struct registry_server_options){.listen = args->listen,
 						.users = args->users ? users : NULL,
 						.allows_anonymous = args->allow_anonymous};
+	if (getenv(REGISTRY_CHILD_SOCKET_ENV))
+		out->listen_fd = SUBPROCESS_EXTRA_FD;
 	if (!word_in("text json", args->log_format, strlen(args->log_format)))
 		return err_set(err, E_USAGE, "--log-format must be text or json, not '%s'",
 			       args->log_format);
@@ -112,7 +116,7 @@ static int serve_connect(struct serve_args *args, struct connection *connection,
 	return rc < 0 ? rc : client_new(&connection->client, connection->config, &options, err);
 }
 
-/* The port opens only after the topic has been read. */
+/* Connections are accepted only after the topic has been read. */
 static int serve(struct run *run, const struct serve_args *args,
 		 const struct registry_server_options *options, struct client *client,
 		 struct err *err)

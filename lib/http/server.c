@@ -70,6 +70,22 @@ static int address_listen(const struct addrinfo *at)
 	return rc;
 }
 
+int http_server_listen(const char *listen, struct err *err)
+{
+	struct host_port_parts parts = listen_split(listen);
+	char host[HOST_NAME_LEN_MAX + 1];
+	struct addrinfo *address = NULL;
+	int rc;
+
+	snprintf(host, sizeof(host), "%.*s", STR(parts.host));
+	rc = address_resolve(host, parts.port_text.data, &address, err);
+	if (rc < 0)
+		return rc;
+	rc = address_listen(address);
+	freeaddrinfo(address);
+	return rc < 0 ? err_set(err, rc, "%s", err_text(rc)) : rc;
+}
+
 /* In place of libmicrohttpd's percent-decoding. */
 static size_t keep_escapes(void *ctx UNUSED, struct MHD_Connection *connection UNUSED, char *text)
 {
@@ -94,7 +110,7 @@ static int server_start(struct http_server *s, const struct addrinfo *at, struct
 	};
 	bool has_tls = o->stores.chain || o->stores.key;
 	unsigned flags = threading_flags[o->threading];
-	int fd = address_listen(at);
+	int fd = o->listen_fd > 0 ? o->listen_fd : address_listen(at);
 
 	if (fd < 0)
 		return err_set(err, fd, "%s", err_text(fd));

@@ -41,6 +41,7 @@ enum http_threading {
 struct http_server_options {
 	/* [HOST:]PORT. The default host is the loopback address, and port 0 is any free one. */
 	const char *listen;
+	int listen_fd; /* from http_server_listen() for that address, and taken; 0: none */
 	enum http_threading threading;
 	struct tls_pem stores;      /* `chain` and `key`; NULL: plain HTTP */
 	const char *tls_priorities; /* of GnuTLS; NULL: TLS 1.2 and later */
@@ -97,6 +98,8 @@ struct http_call {
 
 /* ---- Servers ------------------------------------------------------------------------------ */
 
+/* Gives a socket on which connections queue until a server is opened with it. E_USAGE, -errno. */
+MUST_USE int http_server_listen(const char *listen, struct err *err);
 /* A server with threads may call back before this returns. E_USAGE (an invalid address),
  * E_NOT_FOUND (no library), E_INVALID (the certificate or key), -errno; the message does not name
  * the address. */

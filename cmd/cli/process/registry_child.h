@@ -5,12 +5,18 @@
 
 #include "base/err.h"
 
+#include <stdbool.h>
 #include <sys/types.h>
+
+/* Set for a child whose SUBPROCESS_EXTRA_FD is its listening socket. */
+#define REGISTRY_CHILD_SOCKET_ENV "KAVKA_REGISTRY_HAS_SOCKET"
 
 struct registry_child {
 	const char *listen, *bootstrap_servers;
 	const char *command_config; /* NULL: none */
 	const char *log_format;     /* NULL: text */
+	/* The port is bound before the call returns, so that early requests wait. */
+	bool binds_first;
 };
 
 /* The child waits for the cluster, writes all its output to the caller's stderr, and is killed when

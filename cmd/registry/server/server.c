@@ -164,6 +164,7 @@ int registry_server_open(struct registry_server *s, const struct registry_server
 {
 	const struct http_server_options http = {
 		.listen = options->listen,
+		.listen_fd = options->listen_fd,
 		.threading = HTTP_POLLED,
 		.stores = {.chain = options->tls_certificate, .key = options->tls_key},
 		.connections_max = CONNECTIONS_MAX,

@@ -15,6 +15,7 @@
 /* All is borrowed until the server is closed. */
 struct registry_server_options {
 	const char *listen;
+	int listen_fd;                         /* as in http_server_options */
 	const char *tls_certificate, *tls_key; /* PEM text; NULL: plain HTTP */
 	const struct props *users;             /* name=password; NULL: no authentication */
 	bool allows_anonymous;                 /* any client that can connect may write */
