@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "exporter/scrape_int.h"
 #include "log/log.h"
+#include "log/producers.h"
 #include "metrics/text.h"
 #include "replica/repair.h"
 #include "replica/replica.h"
@@ -85,6 +86,7 @@ static void scrape_partition(struct scrape *scrape, const struct shard *s,
 		return;
 	}
 	scrape_damage(scrape, p);
+	scrape->producer_id_count += log_producer_id_count(p->log);
 	if (scrape->partition_count == scrape->partition_cap) {
 		scrape->partition_cap = MAX(scrape->partition_cap * 2, (size_t)64);
 		scrape->partitions = xreallocarray(scrape->partitions, scrape->partition_cap,

@@ -21,7 +21,8 @@ struct scrape_conn {
 struct scrape_process {
 	int state; /* as numbered by BrokerState.java */
 	unsigned offline_dir_count;
-	int64_t memory_bytes, memory_max; /* of requests */
+	int64_t memory_bytes, memory_max;                     /* of requests */
+	int64_t certificate_expiry_s[METRICS_LISTENER_COUNT]; /* 0: the listener has none */
 };
 
 /* Supplied by the server. Everything that it points to outlives the scraper. */

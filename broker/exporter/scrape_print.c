@@ -205,6 +205,7 @@ static void print_replicas(const struct scrape *scrape, struct out *out)
 	}
 	metric_alone(out, METRIC_PARTITION_COUNT,
 		     (double)(scrape->partition_count + scrape->offline_count));
+	metric_alone(out, METRIC_PRODUCER_IDS, (double)scrape->producer_id_count);
 	metric_alone(out, METRIC_LEADER_COUNT, leaders);
 	metric_alone(out, METRIC_OFFLINE_REPLICA_COUNT, scrape->offline_count);
 	metric_alone(out, METRIC_UNDER_REPLICATED, under_replicated);
@@ -308,6 +309,7 @@ static void print_requests(const struct scrape *scrape, const struct scrape *bef
 		[TIME_REMOTE] = METRIC_REMOTE_TIME,
 		[TIME_RESPONSE_QUEUE] = METRIC_RESPONSE_QUEUE_TIME,
 		[TIME_RESPONSE_SEND] = METRIC_RESPONSE_SEND_TIME,
+		[TIME_THROTTLE] = METRIC_THROTTLE_TIME,
 	};
 	struct request_row *rows;
 	struct metric_text text;
@@ -438,6 +440,17 @@ static void print_connections(const struct scrape *scrape, const struct scrape *
 		}
 		metric_end(&text);
 	}
+	metric_begin(&text, out, METRIC_CERTIFICATE_EXPIRY);
+	for (unsigned i = 0; i < source->listener_count; i++) {
+		if (scrape->process.certificate_expiry_s[i] == 0)
+			continue;
+		out_reset(&labels);
+		metric_label(&labels, "listener", str_of(source->listeners[i]));
+		out_byte(&labels, 0);
+		metric_value(&text, (const char *)labels.data,
+			     (double)scrape->process.certificate_expiry_s[i]);
+	}
+	metric_end(&text);
 	metric_begin(&text, out, METRIC_CLIENT_SOFTWARE);
 	MAP_FOREACH (&scrape->software, software, struct scraped_software, node) {
 		out_reset(&labels);

@@ -455,3 +455,8 @@ unsigned log_late_txn_count(const struct log *log)
 		count += now_ms - producer->last_timestamp > limit;
 	return count;
 }
+
+size_t log_producer_id_count(const struct log *log)
+{
+	return log->producers.by_id.count;
+}

@@ -57,6 +57,11 @@ static struct request_metrics *metrics_of(const struct request *r)
 			       request_is_follower_fetch(r) ? METRICS_FETCH_FOLLOWER : r->api->key);
 }
 
+void request_count_throttle(const struct request *r, int64_t throttle_ms)
+{
+	histogram_add(&metrics_of(r)->times[TIME_THROTTLE], throttle_ms * 1000);
+}
+
 bool request_is_sampled(const struct request *r)
 {
 	return metrics_of(r)->times[TIME_TOTAL].count % SAMPLE_EACH == 0;

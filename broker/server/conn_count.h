@@ -19,5 +19,7 @@ bool request_count(const struct request *r, int64_t now_us);
 /* Records when the response was ready, left the queue, and had been sent. */
 void request_count_sent(const struct request *r, int64_t ready_us, int64_t left_us,
 			int64_t sent_us);
+/* For a timed request. While any quota exists, all requests are timed. */
+void request_count_throttle(const struct request *r, int64_t throttle_ms);
 
 #endif

@@ -170,6 +170,8 @@ static void renewal_done(struct env_work *work)
 	if (rc == 0 && !r->is_initial)
 		rc = listener_tls_check_names(old, r->tls, r->config, listener->name, &r->err);
 	if (rc == 0) {
+		if (r->tls->expiring.not_after_s == old->expiring.not_after_s)
+			r->tls->warn_at_s = old->warn_at_s;
 		r->tls->trust_generation =
 			old->trust_generation +
 			(r->is_initial &&

@@ -1,10 +1,21 @@
 #include "server/listener_tls.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
+#include "base/say.h"
+#include "tls/tls_expiry.h"
 
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
+#include <time.h>
+
+#define SAY_PLACE "broker/listener"
+
+#define DAY_S INT64_C(86400)
+#define EXPIRY_NOTICE_S_MAX (30 * DAY_S)
+/* Short-lived certificates are renewed automatically, long before this part of their life. */
+#define EXPIRY_NOTICE_DIVISOR 10
 
 #define SSL(key) config_listener_text(config, listener, "ssl." key)
 
@@ -49,6 +60,7 @@ int listener_tls_new(struct listener_tls **out, const struct config *config, con
 	int rc;
 
 	atomic_init(&t->ref_count, 1);
+	arena_init(&t->arena);
 	t->config = config_ref(config);
 	t->is_inter_broker = inter_broker && strcasecmp(inter_broker, listener) == 0;
 	options.is_server = true;
@@ -69,8 +81,32 @@ int listener_tls_new(struct listener_tls **out, const struct config *config, con
 		listener_tls_unref(t);
 		return rc;
 	}
+	t->warn_at_s = INT64_MAX;
+	if (tls_first_expiring(t->context, &t->arena, &t->expiring)) {
+		int64_t life_s = t->expiring.not_after_s - t->expiring.not_before_s;
+
+		t->warn_at_s = t->expiring.not_after_s -
+			       MIN(life_s / EXPIRY_NOTICE_DIVISOR, EXPIRY_NOTICE_S_MAX);
+	}
 	*out = t;
 	return 0;
+}
+
+void listener_tls_warn_of_expiry(struct listener_tls *t, const char *listener)
+{
+	int64_t now_s = clock_wall_ms() / 1000;
+	char date[32];
+	struct tm parts;
+
+	if (!t || now_s < t->warn_at_s)
+		return;
+	time_t end_s = (time_t)t->expiring.not_after_s;
+	bool has_expired = now_s > end_s;
+
+	strftime(date, sizeof(date), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&end_s, &parts));
+	say_warn("listener %s: the certificate '%s' %s at %s: renew its keystore", listener,
+		 t->expiring.subject, has_expired ? "expired" : "expires", date);
+	t->warn_at_s = has_expired ? now_s + DAY_S : MIN(now_s + DAY_S, end_s + 1);
 }
 
 struct listener_tls *listener_tls_ref(struct listener_tls *t)
@@ -88,6 +124,7 @@ void listener_tls_unref(struct listener_tls *t)
 	tls_context_unref(t->client);
 	principal_rules_free(t->rules);
 	config_unref(t->config);
+	arena_fini(&t->arena);
 	free(t);
 }
 

@@ -19,6 +19,9 @@ struct listener_tls {
 	struct principal_rules *rules;
 	const struct config *config; /* that it was made of; a reference */
 	unsigned trust_generation;   /* listener_keys.c sets it before the first use */
+	struct arena arena;
+	struct tls_cert expiring; /* the first of its chain to expire; zeroed: it has no key */
+	int64_t warn_at_s;        /* not fixed: listener_tls_warn_of_expiry() advances it */
 };
 
 /* Both give one reference; errors of tls_context_new() and principal_rules_new(). */
@@ -26,6 +29,10 @@ MUST_USE int listener_tls_new(struct listener_tls **out, const struct config *co
 			      const char *listener, struct err *err);
 struct listener_tls *listener_tls_ref(struct listener_tls *t); /* NULL is fine */
 void listener_tls_unref(struct listener_tls *t);               /* NULL is fine */
+
+/* Logs a warning, at most daily, if the certificate has expired, or is in the last tenth of its
+ * life and expires within 30 days. Shard 0. NULL is fine. */
+void listener_tls_warn_of_expiry(struct listener_tls *t, const char *listener);
 
 /* Shards call it, so the stores must be regular files. */
 MUST_USE int listener_tls_client(struct tls_context **out, const struct config *config,

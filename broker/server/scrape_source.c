@@ -15,13 +15,21 @@ static struct scrape_process process(const struct broker *broker)
 {
 	const struct server *server = shard_impl(broker->shards[0])->server;
 	size_t request_bytes = conn_memory_held();
-
-	return (struct scrape_process){
+	struct scrape_process result = {
 		.state = atomic_load(&server->state),
 		.offline_dir_count = __builtin_popcount(atomic_load(&server->dirs_offline)),
 		.memory_bytes = (int64_t)request_bytes,
 		.memory_max = (int64_t)(request_bytes + budget_room(BUDGET_CLIENTS)),
 	};
+
+	for (unsigned i = 0; i < server->listener_count; i++) {
+		struct listener_tls *tls = listener_keys_in_use(server, server->listeners[i].name);
+
+		if (tls)
+			result.certificate_expiry_s[i] = tls->expiring.not_after_s;
+		listener_tls_unref(tls);
+	}
+	return result;
 }
 
 static void run_there(struct server_shard *s, void *arg)

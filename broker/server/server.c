@@ -272,6 +272,9 @@ static void shard_idle(struct timer *timer)
 		idle_ms = INT64_MAX;
 	server_conn_close_idle(s, clock_mono_ms(), idle_ms);
 	replica_set_limit_files(s->shard.replicas, descriptors_for_logs(s->shard.broker));
+	for (unsigned i = 0; s->shard.index == 0 && i < s->server->listener_count; i++)
+		listener_tls_warn_of_expiry(s->server->listeners[i].tls,
+					    s->server->listeners[i].name);
 	say_tick(clock_mono_ms());
 	shard_timer_start(&s->shard, timer,
 			  MIN(MAX(idle_ms / 4, IDLE_CHECK_MS_MIN), IDLE_CHECK_MS_MAX));

@@ -40,6 +40,7 @@ static int check_listener(const struct config *config, const struct listener *l,
 
 	if (rc == 0 && ctx.sasl && inter_broker && strcmp(l->name, inter_broker) == 0)
 		rc = sasl_listener_check_login(ctx.sasl, config, l->name, err);
+	listener_tls_warn_of_expiry(ctx.tls, l->name);
 	listener_ctx_fini(&ctx);
 	return rc;
 }

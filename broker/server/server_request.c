@@ -77,6 +77,8 @@ static void request_finished(struct request *r)
 	sr->ready_us = clock_mono_us();
 	has_errors = request_count(r, sr->ready_us);
 	request_note_quotas(sr);
+	if (r->is_timed)
+		request_count_throttle(r, sr->throttle_ms);
 	if (!sr->conn) {
 		request_free(sr);
 		return;

@@ -38,7 +38,7 @@ static const struct family {
 	 "FailedFetchRequestsPerSec",
 	 "requests"},
 	{"kafka.server", "ReplicaManager", MBEAN_GAUGE,
-	 "PartitionCount LeaderCount OfflineReplicaCount UnderReplicatedPartitions "
+	 "PartitionCount LeaderCount OfflineReplicaCount UnderReplicatedPartitions ProducerIdCount "
 	 "UnderMinIsrPartitionCount AtMinIsrPartitionCount PartitionsWithLateTransactionsCount",
 	 NULL},
 	{"kafka.server", "ReplicaManager", MBEAN_METER, "IsrShrinksPerSec", "shrinks"},
@@ -63,7 +63,7 @@ static const struct family {
 	{"kafka.network", "RequestMetrics", MBEAN_METER, "RequestsPerSec ErrorsPerSec", "requests"},
 	{"kafka.network", "RequestMetrics", MBEAN_HISTOGRAM,
 	 "TotalTimeMs RequestQueueTimeMs LocalTimeMs RemoteTimeMs ResponseQueueTimeMs "
-	 "ResponseSendTimeMs",
+	 "ResponseSendTimeMs ThrottleTimeMs",
 	 NULL},
 	{"kafka.network", "RequestChannel", MBEAN_GAUGE, "ResponseQueueSize", NULL},
 	{"kafka.network", "SocketServer", MBEAN_GAUGE, "NetworkProcessorAvgIdlePercent", NULL},

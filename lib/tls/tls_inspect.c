@@ -2,6 +2,7 @@
 #include "tls/tls_int.h"
 
 #include "base/openssl.h"
+#include "tls/tls_expiry.h"
 
 #include <string.h>
 #include <time.h>
@@ -93,6 +94,33 @@ static void inspect_trust(struct tls_context *tls, X509 *cert, STACK_OF(X509) * 
 	X509_STORE_CTX_free(ctx);
 }
 
+static struct tls_cert cert_inspect(const X509 *cert, struct arena *arena)
+{
+	return (struct tls_cert){
+		.subject = tls_name_text(arena, X509_get_subject_name(cert)),
+		.issuer = tls_name_text(arena, X509_get_issuer_name(cert)),
+		.names = tls_alt_names_text(arena, cert),
+		.not_before_s = time_s(X509_get0_notBefore(cert)),
+		.not_after_s = time_s(X509_get0_notAfter(cert)),
+	};
+}
+
+bool tls_first_expiring(const struct tls_context *ctx, struct arena *arena, struct tls_cert *out)
+{
+	const struct tls_key_entry *key = ctx->keystore.keys;
+
+	if (ctx->keystore.key_count == 0)
+		return false;
+	*out = cert_inspect(key->cert, arena);
+	for (int i = 0; i < sk_X509_num(key->chain); i++) {
+		struct tls_cert issuer = cert_inspect(sk_X509_value(key->chain, i), arena);
+
+		if (issuer.not_after_s < out->not_after_s)
+			*out = issuer;
+	}
+	return true;
+}
+
 void tls_peer_inspect(struct tls_session *s, const char *name, struct arena *arena,
 		      struct tls_peer *out)
 {
@@ -110,17 +138,8 @@ void tls_peer_inspect(struct tls_session *s, const char *name, struct arena *are
 		return;
 	out->cert_count = (size_t)sk_X509_num(chain);
 	out->certs = arena_array(arena, out->cert_count, sizeof(*out->certs));
-	for (size_t i = 0; i < out->cert_count; i++) {
-		const X509 *cert = sk_X509_value(chain, (int)i);
-
-		out->certs[i] = (struct tls_cert){
-			.subject = tls_name_text(arena, X509_get_subject_name(cert)),
-			.issuer = tls_name_text(arena, X509_get_issuer_name(cert)),
-			.names = tls_alt_names_text(arena, cert),
-			.not_before_s = time_s(X509_get0_notBefore(cert)),
-			.not_after_s = time_s(X509_get0_notAfter(cert)),
-		};
-	}
+	for (size_t i = 0; i < out->cert_count; i++)
+		out->certs[i] = cert_inspect(sk_X509_value(chain, (int)i), arena);
 	first = sk_X509_value(chain, 0);
 	inspect_trust(tls_session_context(s), first, chain, out);
 	if (inet_pton(AF_INET, name, address) == 1 || inet_pton(AF_INET6, name, address) == 1)
