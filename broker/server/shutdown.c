@@ -6,6 +6,7 @@
 #include "base/blocking.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/parallel.h"
 #include "base/say.h"
 #include "control_plane/alter_isr.h"
 #include "control_plane/assign_dirs.h"
@@ -13,6 +14,7 @@
 #include "remote/remote.h"
 #include "replica/replica.h"
 #include "security/authorizer.h"
+#include "server/descriptors.h"
 #include "server/remote_store.h"
 #include "session/fetch_session.h"
 #include "session/share_session.h"
@@ -34,6 +36,9 @@
 #define REQUESTS_HOME_MS 5000
 
 #define DRAIN_POLL_MS 1
+
+/* For closing the logs of all shards. It bounds their worker threads at about 128. */
+#define CLOSING_DESCRIPTORS_MAX 1536U
 
 static void stop_listening(struct server_shard *s, void *arg UNUSED)
 {
@@ -77,8 +82,9 @@ static void drain_syncs(struct server_shard *s, void *arg)
 
 static void stop_replicas(struct server_shard *s, void *arg)
 {
-	bool *ok = arg;
-	bool *clean = xcalloc(s->server->dir_count + 1, sizeof(*clean));
+	const struct broker *broker = s->shard.broker;
+	unsigned share = CLOSING_DESCRIPTORS_MAX / (broker->shard_count - 1);
+	bool *clean = arg;
 	int rc;
 
 	blocking_allow(true); /* it has no clients any more */
@@ -89,6 +95,7 @@ static void stop_replicas(struct server_shard *s, void *arg)
 	remote_stop(s->shard.remote);
 	txn_checks_free(s->shard.txn_checks);
 	s->shard.txn_checks = NULL;
+	replica_set_limit_files(s->shard.replicas, MIN(descriptors_for_logs(broker), share));
 	rc = replica_set_close(s->shard.replicas, clean);
 	share_partitions_free(s->shard.share_partitions);
 	s->shard.share_partitions = NULL;
@@ -98,9 +105,35 @@ static void stop_replicas(struct server_shard *s, void *arg)
 	s->shard.dead_letter_sender = NULL;
 	if (rc < 0)
 		say_error("closing the partitions: %s", err_text(rc));
-	for (unsigned dir = 0; dir < s->server->dir_count; dir++)
-		ok[dir] = ok[dir] && clean[dir];
-	free(clean);
+}
+
+struct shard_closing {
+	struct server_shard *shard;
+	bool clean[SERVER_DIRS_MAX];
+};
+
+static void close_shard(void *closings, size_t index)
+{
+	struct shard_closing *closing = (struct shard_closing *)closings + index;
+
+	shard_run(closing->shard, stop_replicas, closing->clean);
+}
+
+/* Each shard has only its part of the descriptors, and so of the syncs that can overlap. So they
+ * all close their logs at once, and then shard 0, which has none. */
+static void stop_all_replicas(struct server *server, bool *ok)
+{
+	unsigned count = server->broker.shard_count;
+	struct shard_closing *closings = xcalloc(count, sizeof(*closings));
+
+	for (unsigned i = 0; i < count; i++)
+		closings[i].shard = &server->shards[i];
+	parallel_run(count - 1, closings + 1, close_shard);
+	close_shard(closings, 0);
+	for (unsigned i = 0; i < count; i++)
+		for (unsigned dir = 0; dir < server->dir_count; dir++)
+			ok[dir] = ok[dir] && closings[i].clean[dir];
+	free(closings);
 }
 
 /* Whoever still waits for the controller is told that there is none, and finds its shard whole. */
@@ -261,7 +294,7 @@ void server_stop(struct server *server)
 	shard_run(&server->shards[0], stop_quorum, NULL);
 	server_each_shard(server, stop_conns, NULL);
 	stop_syncs(server);
-	server_each_shard(server, stop_replicas, ok);
+	stop_all_replicas(server, ok);
 	remote_store_interrupt(server->remote_store);
 	shard_run(&server->shards[0], close_control, &broker_epoch);
 	is_quiet = stop_requests(server);
