@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # If these fail, a crash undoes what the broker has acknowledged, or the broker misleads its service
 # manager, its operator or a course that was written for Apache Kafka.
+# shellcheck disable=SC2030,SC2031 # teardown runs in the subshell of its test
 # bats file_tags=slow
 
 load common
@@ -11,7 +12,7 @@ setup()
 	[ "$KAVKA_BROKER" = kavka ] || skip "of kavka's own broker"
 	improvement "kavka's own commands"
 	cd "$BATS_TEST_TMPDIR" || return 1
-	read -r -a PORTS <<<"$(free_ports 4)"
+	read -r -a PORTS <<<"$(free_ports 6)"
 	BROKER=127.0.0.1:${PORTS[1]}
 	PIDS=()
 }
@@ -40,13 +41,13 @@ node_format()
 node_spawn()
 {
 	: >"$1.log"
-	"$KAVKA_BIN" broker "$1.properties" >>"$1.log" 2>&1 3>&- &
+	"$KAVKA_BIN" broker "$1.properties" "${@:2}" >>"$1.log" 2>&1 3>&- &
 	PIDS[$1]=$!
 }
 
 node_start()
 {
-	node_spawn "$1"
+	node_spawn "$@"
 	wait_for 120 grep -q 'is ready on' "$1.log"
 }
 
@@ -216,4 +217,183 @@ list_by_tls()
 	wait_for 60 grep -q ACCEPT https.log
 	run ! "$KAVKA_BIN" schemas list --registry "https://127.0.0.1:${PORTS[3]}" --registry-ca ca.pem
 	out_has "the same subject as its CA, reissue it with another)"
+}
+
+AUTHORIZER=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+
+@test "broker: the log names who made each change, also if it was forwarded, and no value" {
+	local who=' by User:ANONYMOUS (host 127.0.0.1, client id job' id
+
+	for id in 1 2; do
+		node_format $id $AUTHORIZER super.users=User:ANONYMOUS offsets.topic.replication.factor=1 \
+			offsets.topic.num.partitions=1
+		node_start $id
+	done
+	job() { k "$@" --command-property client.id=job; }
+	job topics create orders --replica-assignment 1 --wait
+	run ! job topics create orders
+	job topics create never --dry-run
+	seq 3 | job producer typo
+	job consumer typo --group billing --from-beginning --max-messages 3
+	job groups reset billing --topic typo --to-earliest --execute
+	job groups delete-offsets billing --topic typo
+	job groups delete billing
+	job delete-records --topic typo --before 2
+	job topics alter orders --partitions 2
+	job configs set --topic orders retention.ms=7654321
+	job configs set --topic orders segment.ms=7654321 --dry-run
+	job configs set --broker 2 log.retention.ms=7654321
+	job configs set --user alice producer_byte_rate=7654321
+	job configs alter --user alice --add-config 'SCRAM-SHA-256=[password=7654321]'
+	job acls add --allow-principal User:alice --operation Read --topic orders
+	job acls remove --topic orders --force
+	job topics delete orders
+	sort -s -k1,1 1.log 2.log | sed -n "/forwarded)/d; s/$who)//; s|.* broker/admin ||p" >changes
+	diff - changes <<-'EOF'
+		topic orders: create-topic
+		topic typo: create-topic: auto-created
+		group billing: reset-offsets
+		group billing: delete-offsets
+		group billing: delete-group
+		topic typo: delete-records: partition 0 before offset 2
+		topic orders: create-partitions
+		topic orders: alter-configs: set retention.ms
+		broker 2: alter-configs: set log.retention.ms
+		user alice: alter-quotas
+		user alice: alter-credentials
+		topic orders: create-acl: ALLOW READ for User:alice from *, LITERAL
+		topic orders: delete-acl: ALLOW READ for User:alice from *, LITERAL
+		topic orders: delete-topic
+	EOF
+	grep -F "broker 2: alter-configs$who, forwarded)" 1.log
+	run ! grep 7654321 1.log 2.log
+}
+
+@test "broker: the log names a new leader, and the limit that deleted a segment" {
+	node_format 1 log.retention.check.interval.ms=100 log.initial.task.delay.ms=0
+	node_format 2
+	node_start 1
+	node_start 2
+	k topics create orders --replica-assignment 2:1 --config retention.bytes=0 --wait
+	node_kill 2
+	wait_for 60 grep 'orders-0: leader changed from 2 to 1' 1.log
+	echo x | k producer orders
+	wait_for 60 grep 'orders-0: deleted .* at 1: retention.bytes exceeded' 1.log
+	k configs set --topic orders retention.bytes=-1 retention.ms=1
+	echo x | k producer orders
+	wait_for 60 grep 'orders-0: deleted .* at 2: retention.ms exceeded' 1.log
+}
+
+@test "broker: a node that its quorum refuses says why, and does not notify" {
+	local jaas=listener.name.controller.plain.sasl.jaas.config id
+	local common=("$AUTHORIZER" super.users=User:node sasl.enabled.mechanisms=PLAIN
+		sasl.mechanism.controller.protocol=PLAIN
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT")
+	local timeout=initial.broker.registration.timeout.ms=5000
+
+	jaas+='=org.apache.kafka.common.security.plain.PlainLoginModule required user_node=a user_guest=b'
+	node_format 1 "${common[@]}" "$jaas username=node password=a;"
+	node_format 2 "${common[@]}" "$jaas username=node password=wrong;" $timeout
+	node_format 3 "${common[@]}" "$jaas username=guest password=b;" $timeout
+	node_format 4 "${common[@]}" "$jaas username=node password=a;" $timeout
+	sed -i s/kavkaService/otherService/ data4/meta.properties
+	sed "s/data4/data5/; s/voters=1@/bootstrap.servers=/" 4.properties >5.properties
+	printf '%s\n' node.id=5 process.roles=controller "listeners=CONTROLLER://127.0.0.1:${PORTS[5]}" >>5.properties
+	"$KAVKA_BIN" storage format -t otherServiceTestCluste -c 5.properties --no-initial-controllers
+	node_start 1
+	start_service_manager
+	for id in 2 3 4 5; do node_spawn $id; done
+	for id in 2 3 4 5; do
+		wait_for 60 grep 'the quorum refuses this node' $id.log
+	done
+	grep 'WARN.*refuses this node.*Invalid username or password' 2.log
+	grep 'WARN.*refuses this node.*super.users' 3.log
+	grep 'WARN.*refuses this node.*INCONSISTENT_CLUSTER_ID' 4.log
+	[ ! -s notified ]
+}
+
+@test "broker: an only voter that was formatted again names recover-quorum, which repairs it" {
+	local format=("$KAVKA_BIN" storage format -t kavkaServiceTestCluste -c 1.properties --standalone)
+
+	node_format 1
+	rm -r data1
+	sed -i 's/voters=1@/bootstrap.servers=/' 1.properties
+	"${format[@]}"
+	node_start 1
+	seq 3 | k producer orders
+	node_kill 1
+	rm data1/meta.properties
+	"${format[@]}"
+	run -1 timeout 60 "$KAVKA_BIN" broker 1.properties --override initial.broker.registration.timeout.ms=100
+	out_has "run kavka storage recover-quorum"
+	"$KAVKA_BIN" storage recover-quorum -c 1.properties --yes
+	node_start 1
+	wait_for 60 has_records 3
+}
+
+# check_certificate LIFE AGE: --check of a certificate, both in days.
+check_certificate()
+{
+	local faketime=(/usr/lib/*/faketime/libfaketimeMT.so.1)
+
+	[ -e "${faketime[0]}" ] || skip "needs libfaketime"
+	LD_PRELOAD=${faketime[0]} FAKETIME=-$2d openssl req -x509 -newkey ec -nodes -days "$1" \
+		-pkeyopt ec_paramgen_curve:P-256 -subj /CN=node -keyout - >node.pem
+	run -0 "$KAVKA_BIN" broker 1.properties --check
+}
+
+@test "broker: certificates near their end are warned of; expiry, throttling and producers are metrics" {
+	local end
+
+	node_format 1 ssl.keystore.type=PEM "ssl.keystore.location=$PWD/node.pem" \
+		"listeners=PLAINTEXT://$BROKER,SSL://127.0.0.1:${PORTS[2]},CONTROLLER://127.0.0.1:${PORTS[0]}" \
+		listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL
+	check_certificate 20 17
+	[[ $output != *certificate* ]]
+	check_certificate 1000 960
+	[[ $output != *certificate* ]]
+	check_certificate 20 19
+	out_has "the certificate 'CN=node' expires at"
+	check_certificate 20 21
+	out_has "the certificate 'CN=node' expired at"
+
+	node_start 1 --metrics "127.0.0.1:${PORTS[3]}"
+	k configs set --client slow producer_byte_rate=1000
+	printf '%010100d\n' 0 | k producer orders --command-property client.id=slow
+	curl -fsS "127.0.0.1:${PORTS[3]}/metrics" >metrics
+	end=$(date +%s -d "$(openssl x509 -in node.pem -noout -enddate | cut -d= -f2)")
+	grep -Fx "kavka_listener_certificate_expiry_timestamp_seconds{listener=\"SSL\"} $end" metrics
+	grep -x 'kafka_server_replicamanager_produceridcount 1' metrics
+	grep 'throttletimems_sum{request="Produce"} [1-9]' metrics
+	[ "$(grep -c 'WARN.*certificate.* expired at' 1.log)" = 1 ]
+}
+
+@test "broker: a request to --registry waits until the broker serves" {
+	"$KAVKA_BIN" help registry >/dev/null 2>&1 || skip "this build has no registry"
+	node_format 1
+	node_format 2
+	node_spawn 2 --registry "${PORTS[3]}" --metrics "${PORTS[1]}"
+	wait_for 60 curl -fs "127.0.0.1:${PORTS[1]}/healthz"
+	exec 5<>"/dev/tcp/127.0.0.1/${PORTS[3]}"
+	printf 'GET /subjects HTTP/1.0\r\nHost: localhost\r\n\r\n' >&5
+	node_start 1 --override process.roles=controller --override "listeners=CONTROLLER://127.0.0.1:${PORTS[0]}"
+	timeout 60 grep -Fx '[]' <&5
+}
+
+# With so few descriptors, one shard has two syncs at a time.
+@test "broker: the shards close their logs at the same time" {
+	strace -o /dev/null true || skip "needs strace"
+	ulimit -n 1024
+	node_format 1 kavka.shards=16
+	node_start 1
+	k topics create orders --partitions 32 --wait
+	seq -f %g:x 200 | k producer orders --property parse.key=true --property key.separator=:
+	strace -f -o syncs -e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_enter=50ms \
+		-p "${PIDS[1]}" 2>strace.log 3>&- &
+	wait_for 60 grep -q attached strace.log
+	kill "${PIDS[1]}"
+	wait $!
+	[ -e data1/.kafka_cleanshutdown ]
+	awk '/unfinished/ && ++count > most { most = count } /resumed/ { count-- }
+		END { print most; exit most < 8 }' syncs
 }

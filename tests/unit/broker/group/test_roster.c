@@ -96,12 +96,27 @@ static void share_offsets_need_a_group_id(void **state UNUSED)
 	world_free(w);
 }
 
+static void each_epoch_has_its_trigger(void **state UNUSED)
+{
+	for (int is_share = 0; is_share <= 1; is_share++) {
+		struct world *w = world_with_topic();
+
+		assert_int_equal(join(w, "a", is_share)->error_code, KERR_NONE);
+		assert_int_equal(join(w, "a", is_share)->error_code, KERR_NONE);
+		world_crash(w);
+		fake_shard_pass(60000);
+		assert_string_equal(world_triggers(w), "2 member-joined, 3 session-timeout");
+		world_free(w);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_full_group_reports_the_maximum),
 		cmocka_unit_test(a_share_group_has_no_committed_offsets),
 		cmocka_unit_test(share_offsets_need_a_group_id),
+		cmocka_unit_test(each_epoch_has_its_trigger),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -193,6 +193,7 @@ static void the_topics_of_its_own_are_made_first(void **state)
 	assert_int_equal(count_role(&a, TASK_ACTIVE), 6);
 	assert_int_equal(a.status, -1);
 	assert_string_equal(roster_state_name(world_group(w, GROUP)), "Stable");
+	assert_string_equal(world_triggers(w), "2 member-joined, 3 topics-changed");
 	world_free(w);
 }
 

@@ -10,6 +10,7 @@
 #include "control_plane/control.h"
 #include "group/group_int.h"
 #include "metadata/delta.h"
+#include "shard/history.h"
 #include "wire/codec.h"
 
 /* The share coordinator's topic, which nobody makes here. */
@@ -46,6 +47,7 @@ static inline struct world *world_new(void)
 	if (config_load(&w->config, &load, &err) < 0)
 		fail_msg("%s", err.text);
 	fake_shard.shard.config = w->config;
+	fake_shard.shard.history = history_new();
 	world_new_coordinator(w);
 	return w;
 }
@@ -53,6 +55,8 @@ static inline struct world *world_new(void)
 static inline void world_free(struct world *w)
 {
 	group_coordinator_free(w->gc);
+	history_free(fake_shard.shard.history);
+	fake_shard.shard.history = NULL;
 	replica_fini();
 	image_unref(fake_shard.shard.image);
 	fake_shard.shard.image = NULL;
@@ -409,6 +413,19 @@ static inline const char *last_types(struct world *w, size_t count)
 	}
 	types[at] = '\0';
 	return types;
+}
+
+/* The recorded rebalances, as in "1 member-joined, 2 member-left". */
+static inline const char *world_triggers(struct world *w)
+{
+	struct history_table *table = &fake_shard.shard.history->tables[HISTORY_REBALANCES];
+	const struct history_entry *entry;
+	const char *text = "";
+
+	LIST_FOREACH (&table->entries, entry, struct history_entry, link)
+		text = arena_printf(&w->arena, "%s%s%d %s", text, *text ? ", " : "",
+				    entry->event.generation, entry->event.action);
+	return text;
 }
 
 /* A stable group "g" of one member; gives its id. */

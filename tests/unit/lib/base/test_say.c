@@ -2,6 +2,7 @@
 #include "base/say.h"
 
 #include "base/buf.h"
+#include "base/say_event.h"
 #include "base/say_hidden.h"
 #include "base/utf8.h"
 
@@ -128,6 +129,20 @@ static void test_similar_warnings_are_limited(void **state UNUSED)
 	assert_int_equal(count_of(logged, "something else"), 1);
 }
 
+static void test_each_kind_of_event_has_its_own_limit(void **state UNUSED)
+{
+	size_t printed;
+
+	capture_start((struct say_options){.level = SAY_INFO});
+	for (int i = 0; i < 5000; i++)
+		say_event("leader change", "partition %d", i);
+	say_event("deletion", "topic deleted");
+	printed = count_of(capture_stop(), "test partition");
+	assert_in_range(printed, SAY_EVENTS_MAX, 1000);
+	assert_int_equal(printed + suppressed_count(logged), 5000);
+	assert_int_equal(count_of(logged, "topic deleted"), 1);
+}
+
 static void test_commands_print_every_message(void **state UNUSED)
 {
 	capture_start((struct say_options){.level = SAY_WARN, .plain = true});
@@ -161,6 +176,7 @@ int main(void)
 		cmocka_unit_test(test_a_truncated_line_is_well_formed),
 		cmocka_unit_test(test_repeats_are_counted_instead_of_printed),
 		cmocka_unit_test(test_similar_warnings_are_limited),
+		cmocka_unit_test(test_each_kind_of_event_has_its_own_limit),
 		cmocka_unit_test(test_commands_print_every_message),
 		cmocka_unit_test(test_hidden_values_are_redacted_also_in_part),
 	};
