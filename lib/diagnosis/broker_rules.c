@@ -162,9 +162,13 @@ static bool login_has_recovered(const struct node_activity *a,
 	for (int32_t i = 0; i < a->clients_count; i++) {
 		const struct node_activity_client *c = &a->clients[i];
 		int64_t age_ms = c->connections > 0 ? c->newest_connection_ms : c->idle_ms;
+		struct node_activity_sender failed = login->sender;
 
-		if (activity_sender_order(c, login) == 0)
-			return age_ms < login->series.last_age_ms;
+		/* A mistyped name or a rejected mechanism leaves the user unknown. */
+		if (failed.principal.len == 0)
+			failed.principal = c->sender.principal;
+		if (activity_sender_order(c, &failed) == 0 && age_ms < login->series.last_age_ms)
+			return true;
 	}
 	return false;
 }

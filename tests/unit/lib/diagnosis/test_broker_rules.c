@@ -141,6 +141,10 @@ static void test_a_failing_login_but_not_a_typo(void **state UNUSED)
 	expect("failing-login", SEVERITY_WARN, "app\\n (User:shop at h) keeps failing");
 	c->newest_connection_ms = 500;
 	expect_silence();
+	login->sender.principal = STR_LIT("");
+	expect_silence();
+	login->sender.principal = STR_LIT("User:other");
+	expect("failing-login", SEVERITY_WARN, "User:other");
 }
 
 static void test_a_continuing_denial_but_not_a_probe(void **state UNUSED)
