@@ -369,6 +369,16 @@ static bool parse_next_has_dash(const struct parse *p)
 	return next[0] == '-' && strspn(next + 1, "0123456789") == 0;
 }
 
+/* In `-f --tail 10`, as for docker logs, -f was meant as --follow and not as --format. */
+static bool parse_lacks_format(const struct parse *p, const struct opt *o)
+{
+	const char *next = p->at < p->argc ? p->argv[p->at] : "";
+
+	if (p->run->is_apache || strcmp(o->name, "format") != 0 || strncmp(next, "--", 2) != 0)
+		return false;
+	return opt_has(p->command, next + 2) || opt_find(common_opts, next + 2, strlen(next + 2));
+}
+
 /* -e, -c VALUE, -cVALUE and -c=VALUE, also joined as for getopt(3): -eqc5. */
 static int parse_briefs(struct parse *p, const char *letters, struct err *err)
 {
@@ -379,7 +389,8 @@ static int parse_briefs(struct parse *p, const char *letters, struct err *err)
 
 		if (opt_takes_value(o) && *letters)
 			return parse_option(p, o, letters + (*letters == '='), err);
-		if ((o->flags & OPT_STRICT_BRIEF) && parse_next_has_dash(p))
+		if (((o->flags & OPT_STRICT_BRIEF) && parse_next_has_dash(p)) ||
+		    parse_lacks_format(p, o))
 			return parse_missing(p, o, err);
 		p->run->wants_short_help |= o == &common_opts[COMMON_HELP];
 		rc = parse_option(p, o, NULL, err);
