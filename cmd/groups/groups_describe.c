@@ -108,8 +108,13 @@ static void describe_print(struct groups *g, const struct group_view *all, size_
 		return;
 	}
 	if (g->format == OUTPUT_TABLE) {
-		groups_print_table(g->arena, views, (unsigned)count, describe_which(g),
-				   g->args->age);
+		enum groups_table which = describe_which(g);
+		struct grid t = groups_grid(g->arena, views, (unsigned)count, which, g->args->age);
+
+		if ((which == GROUPS_TABLE_OFFSETS || which == GROUPS_TABLE_MEMBERS) &&
+		    view_is_shown(g->run, &g->args->output))
+			view_truncate(&t, "MEMBER");
+		grid_print(&t);
 		return;
 	}
 	for (size_t i = 0; i < count; i++) {

@@ -60,8 +60,6 @@ enum groups_table {
 /* A cell of kavka's tables, with the marks of lag_sum_text(). */
 const char *groups_lag_text(struct arena *a, const struct group_partition *p);
 void groups_print_list_table(struct arena *a, const struct group_view *groups, unsigned count);
-void groups_print_table(struct arena *a, const struct group_view *groups, unsigned count,
-			enum groups_table which, bool shows_age);
 void groups_print_list_json(const struct group_view *groups, unsigned count);
 void groups_print_json(const struct group_view *g, bool is_visible_only);
 /* The members that --age adds to a partition's object. */
@@ -95,7 +93,7 @@ void streams_print_reset(struct arena *a, const struct reset_row *rows, unsigned
 const char *group_assignment_text(struct arena *a, const struct topic_partition *items,
 				  unsigned count);
 
-/* The tables of groups_print_list_table() and groups_print_table(), not yet printed. */
+/* The tables of groups_print_list_table() and of a description, not yet printed. */
 struct grid groups_list_grid(struct arena *a, const struct group_view *groups, unsigned count);
 struct grid groups_grid(struct arena *a, const struct group_view *groups, unsigned count,
 			enum groups_table which, bool shows_age);

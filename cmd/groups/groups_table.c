@@ -294,14 +294,6 @@ struct grid groups_grid(struct arena *a, const struct group_view *groups, unsign
 	return t;
 }
 
-void groups_print_table(struct arena *a, const struct group_view *groups, unsigned count,
-			enum groups_table which, bool shows_age)
-{
-	const struct grid t = groups_grid(a, groups, count, which, shows_age);
-
-	grid_print(&t);
-}
-
 void groups_print_reset_table(struct arena *a, const struct reset_row *rows, unsigned count)
 {
 	static const char *const titles[] = {"GROUP", "TOPIC", ">PARTITION", ">NEW-OFFSET"};

@@ -3,6 +3,7 @@
 #include "cmd/groups/groups_watch.h"
 #include "cmd/cli/interval.h"
 #include "cmd/cli/process/signals.h"
+#include "cmd/cli/terminal/view.h"
 #include "cmd/groups/groups_int.h"
 
 #include "base/clock.h"
@@ -166,6 +167,8 @@ static void show_table(struct watch *w)
 		for (unsigned n = 0; n < w->views[i].partition_count; n++)
 			show_row(w, &t, &w->views[i], &w->views[i].partitions[n]);
 	}
+	if (view_is_shown(w->g->run, &w->g->args->output))
+		view_truncate(&t, "MEMBER");
 	grid_print(&t);
 }
 

@@ -108,6 +108,14 @@ shows()
 	shows "State: Empty" "Members: 0" "Total lag: 6"
 	at_terminal groups describe "z$T"
 	shows "State: Stable" "Members: 1" "Assignor: (range|uniform)" "Total lag: 0"
+
+	id=$(kavka groups describe "z$T" --json | jq -r '.offsets[0].consumerId')
+	at_terminal groups members "z$T"
+	shows "GROUP MEMBER INSTANCE HOST CLIENT PARTITIONS ASSIGNMENT" "z$T .*\.{3}.*${id: -5} - .*"
+	at_terminal groups describe "a$T" "z$T"
+	[[ $output != *"$id"* ]]
+	at_terminal groups members "z$T" --output table
+	out_has "$id"
 }
 
 @test "configs describe: durations and sizes beside the numbers" {
