@@ -6,6 +6,7 @@
 #include "base/say.h"
 #include "json/scan.h"
 #include "schema/config.h"
+#include "schema/record_id.h"
 
 #include <string.h>
 
@@ -416,16 +417,11 @@ bool serde_has(const struct serde *s, enum serde_part part)
 	return s && s->parts[part].has_format;
 }
 
-const char *part_header_key(const struct part *p)
-{
-	return p->word[0] == 'k' ? "__key_schema_id" : "__value_schema_id";
-}
-
 bool serde_header_conflicts(const struct serde *s, enum serde_part part, struct str key)
 {
 	const struct part *p = s ? &s->parts[part] : NULL;
 
-	return p && (p->is_framed || p->local) && str_is(key, part_header_key(p));
+	return p && (p->is_framed || p->local) && str_is(key, record_id_header_key(part));
 }
 
 void part_report_rule(struct serde *s, struct part *p, const char *rule, const char *effect)

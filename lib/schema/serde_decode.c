@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "json/write.h"
+#include "schema/record_id.h"
 #include "wire/batch.h"
 
 #include <string.h>
@@ -12,15 +13,7 @@
 
 struct slice part_header(const struct part *p, const struct record *record)
 {
-	struct slice found = SLICE_NULL;
-	struct record_header header;
-	const uint8_t *pos = NULL;
-
-	while (record_header_next(record, &pos, &header)) {
-		if (str_is(header.key, part_header_key(p)))
-			found = header.value;
-	}
-	return found;
+	return record_id_header(record, p->word[0] == 'k' ? SERDE_KEY : SERDE_VALUE);
 }
 
 /* The format auto does not decode what has no schema id. */
@@ -32,10 +25,7 @@ static bool part_passes_through(const struct part *p, const struct record *recor
 
 bool serde_has_schema_id(const struct serde *s, enum serde_part part, const struct record *record)
 {
-	if (!serde_has(s, part))
-		return false;
-	return schema_has_frame(part == SERDE_KEY ? record->key : record->value) ||
-	       part_header(&s->parts[part], record).data;
+	return serde_has(s, part) && record_id_is_present(record, part);
 }
 
 bool serde_is_encoded(const struct serde *s, enum serde_part part, const struct record *record)

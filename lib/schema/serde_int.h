@@ -82,8 +82,6 @@ struct serde {
 enum avro_style serde_avro_style(const struct serde *s);
 /* The variant of the JSON mapping that a part is shown in. */
 enum protobuf_style part_mapping(const struct serde *s, const struct part *p);
-/* Of the record header that may hold the schema id. */
-const char *part_header_key(const struct part *p);
 /* The record header with the schema id, if any; the payload then has no frame. The last such header
  * wins. */
 struct slice part_header(const struct part *p, const struct record *record);

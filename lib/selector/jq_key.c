@@ -75,3 +75,22 @@ bool jq_tests_only_key(const char *expression)
 	}
 	return true;
 }
+
+bool jq_reads_value_member(const char *expression)
+{
+	bool follows_operand = false;
+
+	for (const char *at = expression; *at;) {
+		const struct str token = token_at(at);
+
+		if (str_is_null(token))
+			return strstr(at, "\\(.") != NULL;
+		if (*at == '.' && !follows_operand && (token.len > 1 || strspn(at + 1, "[\"") > 0))
+			return !jq_tests_only_key(expression);
+		if (str_is(token, "has") && !strchr(expression, '$'))
+			return true;
+		follows_operand = isdigit((uint8_t)*at) || strchr("$.)]?\"", *at);
+		at += token.len;
+	}
+	return false;
+}

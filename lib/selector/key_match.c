@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "json/write.h"
+#include "output/escape.h"
 #include "schema/plain.h"
 
 #include <stdlib.h>
@@ -9,6 +10,7 @@
 struct key_match {
 	struct str text;
 	struct str stored; /* `text` or `encoded`; null if keys are decoded */
+	bool has_escapes;  /* `text` may be a binary key as a terminal shows it */
 	struct out encoded;
 	/* `text` as compact JSON (empty if it is not JSON), and as a JSON string. */
 	struct out json, json_string;
@@ -30,6 +32,7 @@ struct key_match *key_match_new(const char *text, const char *format, struct ser
 	struct key_match *m = xcalloc(1, sizeof(*m));
 
 	m->text = str_of(text);
+	m->has_escapes = strchr(text, '\\') != NULL;
 	m->serde = serde;
 	m->deserializer = deserializer;
 	out_init(&m->encoded, SIZE_MAX / 2);
@@ -71,6 +74,14 @@ struct str key_match_stored(const struct key_match *m)
 	return m->stored;
 }
 
+static bool key_match_escaped(struct key_match *m, struct str key)
+{
+	if (!m->has_escapes)
+		return false;
+	arena_reset(&m->scratch);
+	return str_is(m->text, escape_terminal_str(&m->scratch, key));
+}
+
 static int key_match_decoded(struct key_match *m, const struct record_view *v, struct err *err)
 {
 	struct serde_text key;
@@ -78,7 +89,7 @@ static int key_match_decoded(struct key_match *m, const struct record_view *v, s
 
 	if (rc < 0)
 		return rc;
-	if (str_eq(key.text, m->text))
+	if (str_eq(key.text, m->text) || key_match_escaped(m, key.text))
 		return 1;
 	out_reset(&m->key_json);
 	if (!key.is_json || json_write_compact(&m->key_json, key.text, NULL) < 0)
@@ -102,11 +113,12 @@ static int key_match_deserialized(struct key_match *m, struct slice bytes, struc
 int key_match_test(struct key_match *m, const struct record_view *v, struct err *err)
 {
 	struct slice bytes = v->record->key;
+	const struct str key = {(const char *)bytes.data, bytes.len};
 
 	if (!bytes.data)
 		return 0;
 	if (!str_is_null(m->stored))
-		return str_eq(m->stored, (struct str){(const char *)bytes.data, bytes.len});
+		return str_eq(m->stored, key) || key_match_escaped(m, key);
 	if (serde_has(m->serde, SERDE_KEY))
 		return key_match_decoded(m, v, err);
 	return key_match_deserialized(m, bytes, err);

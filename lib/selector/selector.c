@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/say.h"
+#include "schema/record_id.h"
 #include "selector/grep.h"
 #include "selector/jq_key.h"
 #include "selector/key_match.h"
@@ -23,6 +24,8 @@ struct selector {
 	struct serde *serde;         /* NULL: no format */
 	bool greps_decoded;
 	bool has_warned[2]; /* about a search of encoded bytes, by enum serde_part */
+	/* By enum serde_part: an option that expects text of a part without a format; or NULL. */
+	const char *text_option[2];
 	struct header_condition *headers;
 	size_t header_count;
 	struct jq_program *jq; /* NULL: none */
@@ -76,6 +79,28 @@ static int selector_compile(struct selector *s, const struct selector_options *o
 	return rc;
 }
 
+/* Escapes show that the stored bytes are meant. */
+static bool is_text(const char *operand)
+{
+	return operand && !strstr(operand, "\\x") && !strstr(operand, "\\0");
+}
+
+static const char *text_option_of(const struct selector_options *o, enum serde_part part)
+{
+	const enum deserializer as = part == SERDE_KEY ? o->jq.key_as : o->jq.value_as;
+	const char *jq = o->jq.expression ? o->jq.expression : "";
+
+	if (serde_has(o->jq.serde, part) || as != AS_BYTES)
+		return NULL;
+	if (part == SERDE_KEY ? strstr(jq, "$key") != NULL : jq_reads_value_member(jq))
+		return "--jq";
+	if (part == SERDE_VALUE)
+		return is_text(o->grep) ? "--grep" : NULL;
+	if (is_text(o->key))
+		return "--key";
+	return is_text(o->grep_key) ? "--grep-key" : NULL;
+}
+
 int selector_new(struct selector **out, const struct selector_options *options, struct err *err)
 {
 	struct selector *s;
@@ -89,6 +114,8 @@ int selector_new(struct selector **out, const struct selector_options *options, 
 	s = xcalloc(1, sizeof(*s));
 	s->greps_decoded = options->greps_decoded;
 	s->serde = options->jq.serde;
+	for (enum serde_part part = SERDE_KEY; part <= SERDE_VALUE; part++)
+		s->text_option[part] = text_option_of(options, part);
 	rc = selector_compile(s, options, err);
 	if (rc < 0)
 		selector_free(s);
@@ -132,6 +159,19 @@ static int selector_match_header(const struct header_condition *condition, const
 	return rc;
 }
 
+/* Warns once if text is compared with serialized data. */
+static void selector_check_format(struct selector *s, enum serde_part part, const struct record *r)
+{
+	const char *word = part == SERDE_KEY ? "key" : "value";
+
+	if (!s->text_option[part] || !record_id_is_present(r, part))
+		return;
+	say_warn("%s sees the stored bytes of %ss that seem to have a schema id; "
+		 "--%s-format auto --readable decodes them",
+		 s->text_option[part], word, word);
+	s->text_option[part] = NULL;
+}
+
 /* 1, 0 or an error. */
 static int selector_grep(struct selector *s, struct grep *pattern, enum serde_part part,
 			 const struct record_view *view, struct err *err)
@@ -156,7 +196,13 @@ static int selector_grep(struct selector *s, struct grep *pattern, enum serde_pa
 			 part == SERDE_KEY ? "-key" : "");
 		s->has_warned[part] = true;
 	}
-	return grep_field(pattern, bytes, r->offset, err);
+
+	int rc = grep_field(pattern, bytes, r->offset, err);
+
+	/* Strings are found in serialized data too. */
+	if (rc == 0)
+		selector_check_format(s, part, r);
+	return rc;
 }
 
 int selector_match_key(struct selector *s, const struct record_view *view, struct err *err)
@@ -167,6 +213,8 @@ int selector_match_key(struct selector *s, const struct record_view *view, struc
 		return 1;
 	if (s->exact_key)
 		rc = key_match_test(s->exact_key, view, err);
+	if (rc == 0)
+		selector_check_format(s, SERDE_KEY, view->record);
 	return rc > 0 ? selector_grep(s, s->key, SERDE_KEY, view, err) : rc;
 }
 
@@ -197,7 +245,11 @@ int selector_run(struct selector *s, const struct record_view *view,
 		rc = selector_match_key(s, view, err);
 	if (rc > 0)
 		rc = selector_grep(s, s->value, SERDE_VALUE, view, err);
-	return rc > 0 && s->jq ? jq_program_run(s->jq, view, results, err) : rc;
+	if (rc <= 0 || !s->jq)
+		return rc;
+	selector_check_format(s, SERDE_KEY, view->record);
+	selector_check_format(s, SERDE_VALUE, view->record);
+	return jq_program_run(s->jq, view, results, err);
 }
 
 bool selector_results_are_null(const struct record_view *results, int count)
