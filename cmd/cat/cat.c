@@ -385,6 +385,8 @@ static int cat_init_decoding(struct cat *c, struct err *err)
 	static const struct cluster_args default_cluster;
 	const struct cat_args *args = c->args;
 	const struct decoding_options options = {
+		.automatic = DECODING_AUTO_HINT,
+		.run = c->run,
 		.cluster = &default_cluster,
 		.registry = &args->registry,
 		.selection = &args->selection,

@@ -39,7 +39,7 @@ int cat_print(struct cat *c, const struct record_view *v, struct err *err)
 
 	is_writing = 1;
 
-	int rc = formatter_print(&c->decoding.formatter, v, err);
+	int rc = decoding_print(&c->decoding, v, err);
 
 	/* The buffer filled up, perhaps within this record. */
 	if (print_written() != written)

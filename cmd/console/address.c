@@ -11,28 +11,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-bool address_parse(const char *text, struct address *out)
-{
-	char *end;
-	int64_t partition = strtoll(text, &end, 10);
-
-	if (!isdigit((unsigned char)*text) || partition > INT32_MAX || *end != '@' ||
-	    !isdigit((unsigned char)end[1]))
-		return false;
-	*out = (struct address){(int32_t)partition, strtoll(end + 1, &end, 10)};
-	return !*end && out->offset < INT64_MAX;
-}
-
 /* ---- Fetching ----------------------------------------------------------------------------- */
 
-static struct slice bytes_copy(struct arena *a, const uint8_t *data, size_t len)
+struct slice bytes_copy(struct arena *a, const uint8_t *data, size_t len)
 {
 	if (!data)
 		return SLICE_NULL;
 	return (struct slice){.data = memcpy(arena_alloc(a, len + 1), data, len), .len = len};
 }
 
-static const struct record *record_copy(struct arena *a, const struct record *r)
+const struct record *record_copy(struct arena *a, const struct record *r)
 {
 	struct record *copy = arena_memdup(a, r, sizeof(*r));
 
@@ -117,6 +105,19 @@ int address_show(struct console *c, const char *address, struct err *err)
 	return rc < 0 ? rc : display_whole(c, &view, err);
 }
 
+int address_tombstone(struct console *c, const char *address, struct err *err)
+{
+	struct record_view view;
+	int rc = address_fetch(c, address, &view, err);
+
+	if (rc < 0)
+		return rc;
+	assert(view.record);
+	if (!view.record->key.data)
+		return err_set(err, E_INVALID, "the record at %s has no key", address);
+	return sender_delete(c, stored_key_of(view.record), view.partition, err);
+}
+
 /* ---- Editing ------------------------------------------------------------------------------ */
 
 /* A value as text, and the way back to its bytes. */
@@ -199,7 +200,24 @@ int address_edit(struct console *c, const char *address, struct err *err)
 		return rc;
 
 	const char *text = draft.text.len > 0 ? str_dup(&c->scratch, draft.text).data : "";
+	struct kept_edit *kept = &c->kept_edit;
+	const bool is_kept = kept->topic == c->topic && strcmp(kept->address, address) == 0;
 
+	if (is_kept)
+		text = kept->text;
 	rc = external_edit(c, &text, err);
-	return rc < 0 ? rc : sender_send_copy(c, &view, text, draft.format, &draft.origin, err);
+	if (is_kept && (rc == 0 || !*text))
+		kept->topic = NULL;
+	if (rc < 0)
+		return rc;
+	rc = sender_send_copy(c, &view, text, draft.format, &draft.origin, err);
+	if (rc < 0) {
+		*kept = (struct kept_edit){c->topic, arena_strdup(&c->run->arena, address),
+					   arena_strdup(&c->run->arena, text)};
+		/* A bare \edit opens the more recent of the two. */
+		free(c->sender.last_text);
+		c->sender.last_text = NULL;
+		console_say(c, TONE_DIM, "The edit is kept: \\edit %s reopens it.", address);
+	}
+	return rc;
 }

@@ -2,6 +2,7 @@
 #include "cmd/cli/records/key_delimiter.h"
 #include "cmd/console/console_int.h"
 
+#include "base/affix.h"
 #include "base/clock.h"
 #include "base/near.h"
 #include "output/print.h"
@@ -15,40 +16,44 @@
 
 static backslash_fn run_topic, run_key, run_delimiter, run_headers, run_partition, run_show,
 	run_send, run_tombstone, run_edit, run_begin, run_commit, run_abort, run_tail, run_seek,
-	run_pause, run_filter, run_format, run_group, run_help, run_quit;
+	run_pause, run_oneline, run_filter, run_format, run_group, run_help, run_quit;
 
 static const struct opt filter_opts[] = {OPTS_SELECTION, OPT_END};
 static const struct opt format_opts[] = {OPTS_RECORD_FORMAT, OPTS_DECODING, OPT_END};
 
 const struct backslash backslash_commands[] = {
 	{"topic", "NAME", "switch to another topic", run_topic, 1, 1, .also = "t c use",
-	 .completes_as = "console --topic"},
-	{"key", "[KEY]", "set the key of the next records", run_key, .operands_max = 1},
+	 .completes_as = "console --topic", .is_never_held = true},
+	{"key", "[KEY]", "set the key of the next records", run_key, 0, 1, .key_after = ""},
 	{"delimiter", "[TEXT]", "or split each line into key and value at TEXT", run_delimiter,
 	 .operands_max = 1},
 	{"headers", "[NAME=VALUE ...]", "set their headers", run_headers, 0, ANY, .also = "header"},
 	{"partition", "[NUMBER]", "set their partition", run_partition, 0, 1, .needs = NEEDS_TOPIC},
 	{"send", "[TEXT]", "send TEXT verbatim, even if it is empty", run_send, 1, 1,
-	 .needs = NEEDS_TOPIC, .is_verbatim = true},
-	{"tombstone", "[KEY]", "send a null value", run_tombstone, 0, 1, .needs = NEEDS_TOPIC},
+	 .needs = NEEDS_TOPIC | NEEDS_WRITE, .is_verbatim = true},
+	{"tombstone", "[KEY | 0@41]", "delete a key: send it with a null value", run_tombstone, 0,
+	 1, .needs = NEEDS_TOPIC | NEEDS_WRITE, .key_after = ""},
 	{"edit", "[0@41]", "edit that record or the last typed, and send it", run_edit, 0, 1,
-	 .also = "e", .needs = NEEDS_TOPIC},
-	{"begin", "[ID]", "begin a transaction", run_begin, .operands_max = 1},
-	{"commit", "", "commit it", run_commit, .needs = NEEDS_TXN},
-	{"abort", "", "abort it", run_abort, .also = "rollback", .needs = NEEDS_TXN},
+	 .also = "e", .needs = NEEDS_TOPIC | NEEDS_WRITE},
+	{"begin", "[ID]", "begin a transaction; \\commit or \\abort ends it", run_begin, 0, 1,
+	 .needs = NEEDS_WRITE},
+	{"commit", "", NULL, run_commit, .needs = NEEDS_TXN},
+	{"abort", "", NULL, run_abort, .also = "rollback", .needs = NEEDS_TXN},
+	{"oneline", "[on | off]", "toggle one row for each record", run_oneline, 0, 1,
+	 .words = "on off", .is_never_held = true},
 	{"show", "0@41", "print all of that record", run_show, 1, 1, .needs = NEEDS_TOPIC},
 	{"tail", "[COUNT]", "show the last records, then new ones", run_tail, 0, 1,
 	 .needs = NEEDS_TOPIC | NEEDS_NO_GROUP},
 	{"seek", "POSITION", "read from beginning, end, 0@41, -10, 09:30, @-1h", run_seek, 1, 2,
-	 .needs = NEEDS_TOPIC | NEEDS_NO_GROUP, .words = "beginning end"},
+	 .needs = NEEDS_TOPIC | NEEDS_NO_GROUP, .words = "beginning end", .is_never_held = true},
 	{"pause", "", "stop showing records; an empty line resumes", run_pause,
 	 .needs = NEEDS_TOPIC},
 	{"filter", "[REGEX] [OPTIONS]", "select records by value, --key, --jq, ...", run_filter, 0,
-	 ANY, .also = "grep", .opts = filter_opts},
+	 ANY, .also = "grep", .key_after = "--key ", .opts = filter_opts},
 	{"format", "[NAME] [OPTIONS]", "json, table, --pretty, --value-format avro, ...",
 	 run_format, 0, ANY, .opts = format_opts, .words = FORMATTER_OUTPUT_WORDS},
 	{"group", "[GROUP]", "consume in a group, and commit its offsets", run_group, 0, 1,
-	 .needs = NEEDS_TOPIC, .completes_as = "console --group"},
+	 .needs = NEEDS_TOPIC, .completes_as = "console --group", .is_never_held = true},
 	{"help", "", "this list; also \\?", run_help, 0, ANY, .also = "? h"},
 	{"quit", "", "exit; also \\q or Ctrl-D", run_quit, .also = "q exit"},
 	{0},
@@ -87,17 +92,52 @@ static int backslash_unknown(const char *name, struct err *err)
 		       name);
 }
 
+/* The rest of the line if it is one operand as it stands; else NULL. */
+static const char *backslash_verbatim(struct console *c, const char *line)
+{
+	const struct backslash *row = backslash_find(line);
+	const char *rest = line + strcspn(line, " \t");
+
+	rest += *rest != '\0';
+	if (!row || row->is_verbatim)
+		return row ? rest : NULL;
+	if (!row->key_after || strncmp(rest, row->key_after, strlen(row->key_after)) != 0)
+		return NULL;
+	rest += strlen(row->key_after);
+	if (*rest && shown_keys_has_text(c, rest))
+		return rest;
+
+	/* The same between stray blanks. */
+	rest += strspn(rest, " ");
+
+	size_t len = strlen(rest);
+
+	while (len > 0 && rest[len - 1] == ' ')
+		len--;
+	rest = arena_strndup(&c->scratch, rest, len);
+	return *rest && shown_keys_has_text(c, rest) ? rest : NULL;
+}
+
+bool backslash_is_incomplete(struct console *c, const char *line)
+{
+	return !backslash_verbatim(c, line) && shell_words_is_incomplete(line);
+}
+
 int backslash_run(struct console *c, const char *line, struct err *err)
 {
 	const struct backslash *row = backslash_find(line);
 	/* The words may become settings, which last for the run. */
 	struct shell_words words = shell_words_split_json(&c->run->arena, line);
 	const char *name = words.count > 0 ? words.items[0] : "";
-	const char *rest = line + strcspn(line, " \t");
+	const char *verbatim = backslash_verbatim(c, line);
 
-	if (row && row->is_verbatim) {
-		words.items[1] = *rest ? rest + 1 : rest;
-		words.count = 2;
+	if (row && verbatim) {
+		/* Split again, with a placeholder for the operand. */
+		words = shell_words_split(&c->run->arena,
+					  arena_printf(&c->scratch, "%s %s_", row->name,
+						       row->key_after ? row->key_after : ""));
+		words.items[words.count - 1] = arena_strdup(&c->run->arena, verbatim);
+		words.typed[words.count - 1] = str_of(verbatim);
 	} else if (*words.end) {
 		return err_set(err, E_USAGE, "'%c' must be quoted: the console is not a shell",
 			       *words.end);
@@ -110,10 +150,13 @@ int backslash_run(struct console *c, const char *line, struct err *err)
 	if (!row)
 		return backslash_unknown(name, err);
 	words.items++;
+	words.typed++;
 	words.is_json++;
 	words.count--;
 	if (words.count < row->operands_min || words.count > row->operands_max)
 		return err_set(err, E_USAGE, "usage: \\%s %s", row->name, row->operands);
+	if ((row->needs & NEEDS_WRITE) && c->args->is_read_only)
+		return err_set(err, E_USAGE, CONSOLE_READ_ONLY);
 	if ((row->needs & NEEDS_TOPIC) && !c->topic)
 		return err_set(err, E_USAGE, CONSOLE_NO_TOPIC);
 	if ((row->needs & NEEDS_TXN) && c->sender.txn == SENDER_TXN_NONE)
@@ -147,11 +190,14 @@ static int run_help(struct console *c, const struct shell_words *words UNUSED,
 		    struct err *err UNUSED)
 {
 	for (const struct backslash *row = backslash_commands; row->name; row++)
-		print_text("  \\%-26s %s\n",
-			   arena_printf(&c->scratch, "%s %s", row->name, row->operands), row->help);
-	print_text("  \\%-26s %s\n", "topics, \\groups, ...",
-		   "run that kavka command on this cluster");
-	print_text("A setting without an argument is reset. Any other line is sent as a record.\n");
+		if (row->help)
+			console_say(c, TONE_PLAIN, "  \\%-26s %s",
+				    arena_printf(&c->scratch, "%s %s", row->name, row->operands),
+				    row->help);
+	console_say(c, TONE_PLAIN, "  \\%-26s %s", "topics, \\groups, ...",
+		    "run that kavka command on this cluster");
+	console_say(c, TONE_PLAIN,
+		    "A setting without an argument is reset. Any other line is sent as a record.");
 	return 0;
 }
 
@@ -217,12 +263,44 @@ static int run_send(struct console *c, const struct shell_words *words, struct e
 	return sender_send(c, c->sender.key, words->items[0], err);
 }
 
+/* Whether a key, typed as it was shown, can also be read as an address or as another shown key. */
+static bool key_is_ambiguous(struct console *c, const char *typed)
+{
+	struct shell_words words = shell_words_split_json(&c->scratch, typed);
+	struct address at;
+
+	return address_parse(typed, &at) ||
+	       (words.count == 1 && str_is(words.typed[0], typed) &&
+		strcmp(words.items[0], typed) != 0 && shown_keys_has_text(c, words.items[0]));
+}
+
 static int run_tombstone(struct console *c, const struct shell_words *words, struct err *err)
 {
 	const char *key = words->count > 0 ? words->items[0] : c->sender.key;
+	struct stored_key stored;
+	struct address at;
 
 	if (!key)
 		return err_set(err, E_USAGE, "a tombstone requires a key: \\tombstone KEY");
+
+	bool is_unquoted = words->count > 0 && str_is(words->typed[0], key);
+	int found = shown_keys_find(c, key, &stored, err);
+
+	if (found < 0)
+		return found;
+	if (found && is_unquoted && key_is_ambiguous(c, key))
+		return err_set(err, E_INVALID,
+			       "%s is ambiguous: quote the key, or " CONSOLE_USE_ADDRESS, key);
+	if (found)
+		return sender_delete(c, stored, c->sender.partition, err);
+	if (is_unquoted && address_parse(key, &at))
+		return address_tombstone(c, key, err);
+	if (is_unquoted && c->is_oneline && text_ends_with(key, "..."))
+		return err_set(err, E_INVALID, "the key is truncated: " CONSOLE_USE_ADDRESS);
+	if (!topic_format_given(c, SERDE_KEY) && topic_format_of(c, SERDE_KEY))
+		console_say(
+			c, TONE_YELLOW,
+			"this key was not shown: it is deleted only if it has the latest schema");
 	return sender_send(c, key, NULL, err);
 }
 
@@ -230,6 +308,8 @@ static int run_edit(struct console *c, const struct shell_words *words, struct e
 {
 	if (words->count > 0)
 		return address_edit(c, words->items[0], err);
+	if (!c->sender.last_text && c->kept_edit.topic == c->topic)
+		return address_edit(c, c->kept_edit.address, err);
 
 	const char *text = c->sender.last_text ? c->sender.last_text : "";
 	int rc = external_edit(c, &text, err);
@@ -257,6 +337,18 @@ static int run_abort(struct console *c, const struct shell_words *words UNUSED, 
 static int run_show(struct console *c, const struct shell_words *words, struct err *err)
 {
 	return address_show(c, words->items[0], err);
+}
+
+static int run_oneline(struct console *c, const struct shell_words *words, struct err *err)
+{
+	const char *word = setting_of(words);
+
+	if (word && !word_in("on off", word, strlen(word)))
+		return err_set(err, E_USAGE, "expected on or off, not '%s'", word);
+	c->is_oneline = word ? strcmp(word, "on") == 0 : !c->is_oneline;
+	c->has_named_oneline = true;
+	console_say(c, TONE_DIM, "One row for each record is %s.", c->is_oneline ? "on" : "off");
+	return 0;
 }
 
 static int run_tail(struct console *c, const struct shell_words *words, struct err *err)
@@ -316,8 +408,8 @@ static int backslash_configure(struct console *c, const struct opt *opts,
 		return rc;
 	if (run.wants_help) {
 		for (const struct opt *o = opts; o->name; o++)
-			print_text("  %s\n", help_opt_head(&c->scratch, o));
-		print_text("\\consumer --help describes these options.\n");
+			console_say(c, TONE_PLAIN, "  %s", help_opt_head(&c->scratch, o));
+		console_say(c, TONE_PLAIN, "\\consumer --help describes these options.");
 		return 0;
 	}
 	if (run.word_count > 1)
@@ -327,28 +419,33 @@ static int backslash_configure(struct console *c, const struct opt *opts,
 	return display_configure(c, args, err);
 }
 
-static const char *regex_quote(struct arena *a, const char *text)
-{
-	char *quoted = arena_zalloc(a, 2 * strlen(text) + 1), *to = quoted;
-
-	for (; *text; text++) {
-		if (strchr("\\^$.|?*+()[]{}", *text))
-			*to++ = '\\';
-		*to++ = *text;
-	}
-	return quoted;
-}
-
-/* JSON in place of a regular expression stands for itself. Without a string in it, as in [123], it
- * is more likely a character class. */
-static bool word_is_json_pattern(const struct shell_words *words, unsigned at)
+static bool word_is_pattern(const struct shell_words *words, unsigned at)
 {
 	const char *before = at > 0 ? words->items[at - 1] : "";
+	const char *option = *before == '-' && !strchr(before, '=') ? before : words->items[at];
 
-	if (!words->is_json[at] || !strchr(words->items[at], '"'))
-		return false;
-	return *before != '-' || strchr(before, '=') ||
-	       word_in("--grep --grep-key", before, strlen(before));
+	return *option != '-' ||
+	       word_in("-- --grep --grep-key --grep-header", option, strcspn(option, "="));
+}
+
+/* A word of \filter, as the consumer's options need it. */
+static const char *filter_word(struct console *c, const struct shell_words *words, unsigned at)
+{
+	struct arena *a = &c->run->arena;
+	const char *word = words->items[at], *typed = str_dup(a, words->typed[at]).data;
+	const char *before = at > 0 ? words->items[at - 1] : "";
+
+	if (word_in("-k --key", before, strlen(before)))
+		return shown_keys_has_text(c, typed) ? typed : word;
+	if (!word_is_pattern(words, at))
+		return word;
+	/* JSON stands for itself. Without a string, as in [123], it is rather a character class. */
+	if (words->is_json[at])
+		return strchr(word, '"') ? pattern_of_json(a, word) : word;
+	/* In "id":\d+, the quotes are those of a member's name. */
+	if (*typed == '"' && strncmp(typed + 1 + strcspn(typed + 1, "\""), "\":", 2) == 0)
+		return pattern_of_regex(a, typed);
+	return pattern_of_regex(a, shell_words_pattern(a, words->typed[at]));
 }
 
 static int run_filter(struct console *c, const struct shell_words *words, struct err *err)
@@ -356,13 +453,8 @@ static int run_filter(struct console *c, const struct shell_words *words, struct
 	struct console_args args = c->display->args;
 
 	args.selection = (struct selection_args){0};
-	args.greps_json = false;
-	for (unsigned i = 0; i < words->count; i++) {
-		if (word_is_json_pattern(words, i)) {
-			words->items[i] = regex_quote(&c->run->arena, words->items[i]);
-			args.greps_json = true;
-		}
-	}
+	for (unsigned i = 0; i < words->count; i++)
+		words->items[i] = filter_word(c, words, i);
 	c->receiver.match_count = 0;
 	return backslash_configure(c, filter_opts, words, &args, &args.selection.grep, err);
 }
@@ -372,13 +464,15 @@ static int run_format(struct console *c, const struct shell_words *words, struct
 	struct console_args args = *c->args;
 
 	args.selection = c->display->args.selection;
-	args.greps_json = c->display->args.greps_json;
 	/* A change of the layout must not change how records are serialized. */
 	args.registry = words->count > 0 ? c->display->args.registry : topic_format_defaults(c);
 
 	int rc = backslash_configure(c, format_opts, words, &args, &args.output, err);
 
-	if (rc == 0)
-		topic_format_look_up(c);
-	return rc;
+	if (rc < 0)
+		return rc;
+	if (args.output || args.formatter.format || args.formatter.is_pretty)
+		c->is_oneline = false;
+	topic_format_look_up(c);
+	return 0;
 }

@@ -1,15 +1,20 @@
 #include "cmd/cli/connection/denial_hint.h"
 #include "cmd/cli/connection/name_prefix.h"
+#include "cmd/cli/connection/protect.h"
+#include "cmd/cli/output.h"
 #include "cmd/cli/records/key_delimiter.h"
 #include "cmd/cli/terminal/confirm.h"
 #include "cmd/console/console_int.h"
 
+#include "base/clock.h"
 #include "base/say_hook.h"
 #include "base/text_list.h"
 #include "json/incomplete.h"
 #include "output/escape.h"
 #include "output/print.h"
+#include "output/print_buffered.h"
 
+#include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +32,12 @@ static const struct opt console_opts[] = {
 	 .help = "How many recent records to show first."},
 	{"from-beginning", OPT_FLAG, AT(from_beginning), .summary = "Start at the oldest record",
 	 .help = "Start at the oldest record, unless the group has an offset."},
+	{"since", OPT_STRING, AT(since), .arg = "time",
+	 .help = "Start at this time, such as 1h or 09:30."},
+	{"grep", OPT_STRING, AT(selection.grep), .arg = "regex",
+	 .help = "Show only records whose value matches."},
+	{"oneline", OPT_FLAG, AT(is_oneline), .help = "Truncate each record to one row."},
+	{"read-only", OPT_FLAG, AT(is_read_only), .help = "Send no records, and change nothing."},
 	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'G', .old = "g",
 	 .complete = COMPLETE_GROUP, .needs = "topic",
 	 .help = "Consume in this group, and commit offsets."},
@@ -51,7 +62,8 @@ static const struct first_step console_first_steps[] = {
 };
 
 static const struct opt_group console_opt_groups[] = {
-	{"Records", "topic tail from-beginning group key key-delimiter"},
+	{"Records",
+	 "topic tail from-beginning since grep oneline read-only group key key-delimiter"},
 	{"Serialization and schemas", DECODING_OPT_NAMES},
 	{0},
 };
@@ -64,7 +76,8 @@ const struct command cmd_console = {
 	.examples = console_examples,
 	.first_steps = console_first_steps,
 	.opt_groups = console_opt_groups,
-	.most_used = "tail from-beginning group key key-delimiter value-format registry",
+	.most_used = "tail from-beginning since grep oneline read-only group key key-delimiter "
+		     "value-format registry",
 	.opts = console_opts,
 	.args_size = sizeof(struct console_args),
 	.run = console_run,
@@ -82,6 +95,7 @@ void console_say(struct console *c, enum tone tone, const char *fmt, ...)
 	print_vtext(fmt, args);
 	va_end(args);
 	print_text("%s\n", tone_off());
+	hold_add_rows(c, layout_rows(print_buffered()));
 	print_flush();
 }
 
@@ -109,6 +123,8 @@ static void console_show_prompt(struct console *c)
 	struct text_list text = text_list_of(&c->scratch, "");
 	struct text_list state = text_list_of(&c->scratch, ", ");
 
+	if (c->args->is_read_only)
+		text_list_add(&state, "read-only");
 	if (topic_format_of(c, SERDE_VALUE))
 		text_list_add(&state, "%s", topic_format_of(c, SERDE_VALUE));
 	if (topic_format_of(c, SERDE_KEY))
@@ -127,6 +143,9 @@ static void console_show_prompt(struct console *c)
 		text_list_add(&state, "group %s", c->receiver.group);
 	if (s->txn != SENDER_TXN_NONE)
 		text_list_add(&state, "%s", s->txn == SENDER_TXN_OPEN ? "txn" : "failed txn");
+	if (c->receiver.is_paused && c->hold.waiting_count > 0)
+		text_list_add(&state, "%s%" PRId64 " waiting",
+			      c->display->decoding.selector ? "up to " : "", c->hold.waiting_count);
 	if (c->receiver.is_paused)
 		text_list_add(&state, "paused");
 
@@ -161,13 +180,14 @@ static bool asks_for_help(const char *line)
 
 static bool console_is_incomplete(void *ctx, const char *line)
 {
-	const struct console *c = ctx;
+	struct console *c = ctx;
 	const char *command = backslash_of(line);
-	const struct backslash *row = command ? backslash_find(command) : NULL;
 	const char *newline = strrchr(line, '\n');
 
 	if (command)
-		return !(row && row->is_verbatim) && shell_words_is_incomplete(command);
+		return backslash_is_incomplete(c, command);
+	if (c->args->is_read_only)
+		return false;
 	/* The user has not noticed a missing bracket: fail the document. */
 	if (newline && (backslash_of(newline + 1) || asks_for_help(newline + 1)))
 		return false;
@@ -185,6 +205,8 @@ static int console_execute(struct console *c, const char *line, struct err *err)
 			receiver_resume(c);
 		return 0;
 	}
+	if (c->args->is_read_only)
+		return err_set(err, E_USAGE, CONSOLE_READ_ONLY);
 	if (asks_for_help(line)) {
 		console_say(c, TONE_PLAIN,
 			    "Type \\? for help, \\q to quit, or \\send %s to send it as a record.",
@@ -214,19 +236,27 @@ static void forget_interrupt(struct client *client)
 
 static void console_take_line(struct console *c, const char *line)
 {
+	const char *command = backslash_of(line);
+	const struct backslash *row = command ? backslash_find(command) : NULL;
+	bool is_answer = command ? !(row && row->is_never_held) : asks_for_help(line);
 	struct err err = {0};
 
 	prompt_hide(c->prompt);
 	c->is_busy = true;
+	hold_release(c);
 	if (console_execute(c, line, &err) < 0) {
+		bool is_record = c->topic && !command && !c->args->is_read_only;
 		/* The rest of a paste may depend on this line, as records do on a \topic. */
-		size_t count = prompt_retry(c->prompt, c->topic && !backslash_of(line) ? line : "");
+		size_t count = prompt_retry(c->prompt, is_record ? line : "");
 
 		console_report(c, &err);
 		if (count > 0)
 			console_say(c, TONE_YELLOW, "discarded %zu more pasted line%s", count,
 				    count == 1 ? "" : "s");
+		is_answer = true;
 	}
+	if (is_answer)
+		hold_start(c);
 	console_each_client(c, forget_interrupt);
 	c->is_busy = false;
 }
@@ -238,6 +268,8 @@ static void console_wake(void *ctx)
 	struct console *c = ctx;
 
 	c->has_input = true;
+	if (c->hold.is_counting)
+		client_interrupt(c->admin.client);
 	if (c->receiver.consumer)
 		consumer_wake(c->receiver.consumer);
 }
@@ -280,6 +312,12 @@ static void console_loop(struct console *c)
 		int rc;
 
 		arena_reset(&c->scratch);
+		if (c->has_long_records && !c->has_named_oneline) {
+			console_say(c, TONE_DIM,
+				    "\\oneline or --oneline gives each record one row; "
+				    "\\show prints one whole.");
+			c->has_named_oneline = true;
+		}
 		console_show_prompt(c);
 		c->has_input = false;
 		rc = prompt_next(c->prompt, &line);
@@ -312,7 +350,8 @@ static int console_start(struct console *c, struct err *err)
 	c->signals.react = console_signalled;
 	c->signals.ctx = c;
 	say_set_hook(console_warn, c);
-	console_say(c, TONE_DIM, "Each line is sent as a record. Type \\? for help, \\q to quit.");
+	console_say(c, TONE_DIM, "%s. Type \\? for help, \\q to quit.",
+		    c->args->is_read_only ? "Nothing is sent" : "Each line is sent as a record");
 
 	c->is_busy = true;
 	session_load_history(c);
@@ -347,6 +386,51 @@ static void console_stop(struct console *c)
 	signals_stop(&c->signals);
 }
 
+/* Besides the consumer's times, --since takes a time of day. */
+static int console_parse_since(struct run *run, struct console_args *args, struct err *err)
+{
+	const char *note;
+
+	if (shown_time_parse(&run->arena, args->since, clock_wall_ms(), &args->from, &note,
+			     &(struct err){0}) < 0 ||
+	    args->from.kind != PLACE_TIME)
+		return place_opt_parse(run, "since", args->since, PLACE_OPT_TIME, &args->from, err);
+	if (note)
+		output_note(run, "%s", note);
+	return 0;
+}
+
+/* As a setting, it also reaches the commands that the console runs. */
+static void console_add_setting(struct run *run, struct console_args *args, const char *pair)
+{
+	struct opt_list *list = &args->cluster.properties;
+	const char **items = arena_array(&run->arena, list->count + 1, sizeof(*items));
+
+	for (unsigned i = 0; i < list->count; i++)
+		items[i] = list->items[i];
+	items[list->count++] = pair;
+	list->items = items;
+}
+
+static int console_check(struct run *run, struct console_args *args, struct err *err)
+{
+	if (opt_conflict(run, "from-beginning", "tail", err) < 0 ||
+	    opt_conflict(run, "since", "from-beginning tail group", err) < 0 ||
+	    opt_conflict(run, "read-only", "group", err) < 0)
+		return E_USAGE;
+	if (args->registry.url)
+		console_add_setting(
+			run, args,
+			arena_printf(&run->arena, "schema.registry.url=%s", args->registry.url));
+	if (args->is_read_only)
+		console_add_setting(run, args, PROTECT_KEY "=read-only");
+	if (args->selection.grep)
+		args->selection.grep = pattern_of_regex(&run->arena, args->selection.grep);
+	if (args->from_beginning)
+		args->from.kind = PLACE_BEGINNING;
+	return args->since ? console_parse_since(run, args, err) : 0;
+}
+
 static int console_run(struct run *run, void *data)
 {
 	struct console_args *args = data;
@@ -362,16 +446,10 @@ static int console_run(struct run *run, void *data)
 			"consumer");
 		return help_usage(run, &err);
 	}
-	if (opt_conflict(run, "from-beginning", "tail", &err) < 0)
+	if (console_check(run, args, &err) < 0)
 		return help_usage(run, &err);
 	c.sender.key_delimiter = key_delimiter_unescape(&run->arena, args->key_delimiter);
-	/* As a setting, it reaches the commands that the console runs. */
-	if (args->registry.url) {
-		const char *pair =
-			arena_printf(&run->arena, "schema.registry.url=%s", args->registry.url);
-
-		connect_take_properties(&args->cluster, &pair, 1, &run->arena);
-	}
+	c.is_oneline = args->is_oneline;
 	arena_init(&c.scratch);
 	out_init(&c.settings, PROPS_FILE_BYTES_MAX);
 	rc = session_start(&c, &err);
@@ -385,8 +463,10 @@ static int console_run(struct run *run, void *data)
 	}
 	connect_close(&c.admin);
 	display_free(c.display);
-	for (struct visit *v = c.visits; v; v = v->next)
+	for (struct visit *v = c.visits; v; v = v->next) {
 		map_fini(&v->shown_keys);
+		map_fini(&v->shown_texts);
+	}
 	free(c.sender.last_text);
 	out_fini(&c.settings);
 	arena_fini(&c.scratch);

@@ -5,13 +5,17 @@
  *	completion.c	the TAB key
  *	session.c	the clients, and the choice of topic and group
  *	topic_format.c	how the topic's keys and values are serialized
- *	shown_keys.c	the partitions in which keys were shown
+ *	shown_keys.c	the stored bytes and the partitions of the keys that were shown
  *	shown_time.c	times, as they are printed and typed
  *	address.c	the record at PARTITION@OFFSET
  *	receiver.c	the consumer
+ *	merge.c		its partitions in timestamp order
+ *	hold.c		keeping an answer on the screen, and counting the records that wait
+ *	pattern.c	the regular expressions of filters
  *	display.c	decoding, filtering and printing, at a rate that a terminal can show
+ *	layout.c	a record as colored text
  *	sender.c	the producer and its transactions
- *	external.c	child processes: other commands and the editor
+ *	external.c	child processes: other commands, the editor and the pager
  *
  * The main loop alternates between polling the consumer and executing a line. A line runs to its
  * end with the prompt hidden, and Ctrl-C interrupts its waits. All clients share one event loop, so
@@ -21,6 +25,8 @@
 
 #include "cmd/cli/process/signals.h"
 #include "cmd/cli/records/decoding.h"
+#include "cmd/cli/records/part_format.h"
+#include "cmd/cli/records/place_opt.h"
 #include "cmd/cli/records/skipped.h"
 #include "cmd/cli/terminal/prompt.h"
 #include "cmd/cli/terminal/shell_words.h"
@@ -34,6 +40,8 @@
 #define CONSOLE_TAIL_MAX 1000
 #define CONSOLE_TEXT_BYTES_MAX (16 << 20)
 #define CONSOLE_NO_TOPIC "no topic is selected: use \\topic NAME"
+#define CONSOLE_USE_ADDRESS "give the record's address, as in \\tombstone 0@41"
+#define CONSOLE_READ_ONLY "nothing was sent: the console is read-only (\\q quits)"
 
 /* \filter and \format parse their options into a copy of this. */
 struct console_args {
@@ -42,17 +50,10 @@ struct console_args {
 	struct selection_args selection;
 	struct formatter_args formatter;
 	const char *output; /* NULL: the console's own line, unless there is a format string */
-	const char *topic, *group, *key, *key_delimiter;
+	const char *topic, *group, *key, *key_delimiter, *since;
 	int64_t tail;
-	bool from_beginning;
-	bool greps_json; /* a pattern was typed as JSON, so it applies to the decoded text */
-};
-
-/* What is known about the keys, or the values, of the selected topic. */
-struct part_format {
-	const char *of_subject;     /* NULL: there is no subject, or the registry did not respond */
-	bool has_schema, has_plain; /* among the records that were read */
-	bool has_warned;            /* of plain text despite a subject */
+	bool from_beginning, is_oneline, is_read_only;
+	struct place from; /* of --since or --from-beginning */
 };
 
 struct topic_format {
@@ -67,12 +68,27 @@ struct visit {
 	struct registry_args formats; /* when it was left */
 	/* The formats given for another topic. Compared by address, as one may be typed again. */
 	const char *inherited[SERDE_VALUE + 1];
-	struct map shown_keys;
+	struct map shown_keys, shown_texts;
+	size_t shown_bytes; /* of both */
 };
 
-struct address {
-	int32_t partition;
-	int64_t offset;
+struct stored_key {
+	struct slice bytes;
+	struct slice schema_id; /* of its record header; null: none */
+};
+
+/* An edit of the record at an address that could not be sent. */
+struct kept_edit {
+	const char *topic; /* NULL: none */
+	const char *address, *text;
+};
+
+struct hold {
+	uint64_t answer_rows; /* printed since the last line was entered */
+	uint64_t spare_rows;  /* that records may take below them */
+	int64_t until_ms;     /* 0: there is no answer to keep */
+	int64_t waiting_count, counted_ms;
+	bool is_counting;
 };
 
 struct display {
@@ -91,7 +107,9 @@ struct receiver {
 	const char *group;         /* NULL: the partitions are assigned manually */
 	int32_t partition_count;   /* that are assigned manually */
 	struct skipped filtered;   /* that the group commits */
+	struct merge *merge;       /* from a seek by time until it has caught up; else NULL */
 	bool is_paused;
+	bool is_held;         /* paused only until the next line */
 	bool is_paging;       /* pauses after each screenful, instead of omitting records */
 	bool is_searching;    /* from a seek until it has caught up */
 	uint64_t match_count; /* since that seek */
@@ -134,6 +152,10 @@ struct console {
 	/* While a child process has the terminal; else NULL. */
 	struct out *held_warnings;
 	bool has_input, is_done;
+	bool is_oneline;
+	bool has_long_records, has_named_oneline;
+	struct hold hold;
+	struct kept_edit kept_edit;
 	struct display *display;
 	struct receiver receiver;
 	struct sender sender;
@@ -152,16 +174,19 @@ MUST_USE int console_confirm(struct console *c, const char *question, struct err
 /* `words` are the operands. */
 typedef int backslash_fn(struct console *c, const struct shell_words *words, struct err *err);
 
-enum backslash_need { NEEDS_TOPIC = 1, NEEDS_TXN = 2, NEEDS_NO_GROUP = 4 };
+enum backslash_need { NEEDS_TOPIC = 1, NEEDS_TXN = 2, NEEDS_NO_GROUP = 4, NEEDS_WRITE = 8 };
 
 struct backslash {
-	const char *name; /* NULL ends the table */
-	const char *operands, *help;
+	const char *name;            /* NULL ends the table */
+	const char *operands, *help; /* without help, another row describes it */
 	backslash_fn *run;
 	unsigned operands_min, operands_max;
-	const char *also; /* other names, separated by blanks */
-	unsigned needs;   /* enum backslash_need */
-	bool is_verbatim; /* the rest of the line is its one operand */
+	const char *also;   /* other names, separated by blanks */
+	unsigned needs;     /* enum backslash_need */
+	bool is_verbatim;   /* the rest of the line is its one operand */
+	bool is_never_held; /* records may scroll its output away */
+	/* After this text, the rest of the line may be a key as it was shown. NULL: never. */
+	const char *key_after;
 	/* for completion */
 	const char *words;        /* the usual operands */
 	const struct opt *opts;   /* NULL: none */
@@ -174,6 +199,7 @@ extern const struct backslash backslash_commands[];
 const char *backslash_of(const char *line);
 /* The command that the first word names, or NULL. */
 const struct backslash *backslash_find(const char *line);
+bool backslash_is_incomplete(struct console *c, const char *line);
 MUST_USE int backslash_run(struct console *c, const char *line, struct err *err);
 
 /* ---- completion.c ---- */
@@ -190,7 +216,7 @@ MUST_USE int session_connect(struct console *c, enum client_role role, const cha
 void session_disconnect(struct console *c, struct connection *connection);
 /* Gives the prompt the history of the cluster and topic. */
 void session_load_history(struct console *c);
-/* Leaves any group. With `shows_past`, starts at --tail or --from-beginning, else at the end. If
+/* Leaves any group. With `shows_past`, starts at --tail or args->from, else at the end. If
  * the topic does not exist and is not created, nothing changes. */
 MUST_USE int session_use_topic(struct console *c, const char *topic, bool shows_past,
 			       struct err *err);
@@ -219,6 +245,11 @@ MUST_USE int topic_format_choose(struct console *c, enum serde_part part, const 
 void shown_keys_add(struct console *c, const struct record_view *v);
 /* Whether the selected topic has shown these bytes as a key in the partition. */
 bool shown_keys_has(const struct console *c, struct slice key, int32_t partition);
+/* The key that the selected topic has shown as `text`, in the current key format. Returns 1 and
+ * lends it for the run, 0 if there is none, or E_INVALID if different keys look alike. */
+int shown_keys_find(struct console *c, const char *text, struct stored_key *out, struct err *err);
+bool shown_keys_has_text(struct console *c, const char *text);
+struct stored_key stored_key_of(const struct record *record);
 
 /* ---- shown_time.c ---- */
 
@@ -230,10 +261,13 @@ MUST_USE int shown_time_parse(struct arena *a, const char *text, int64_t now_ms,
 
 /* ---- address.c ---- */
 
-bool address_parse(const char *text, struct address *out);
+/* Null stays null. */
+struct slice bytes_copy(struct arena *a, const uint8_t *data, size_t len);
+const struct record *record_copy(struct arena *a, const struct record *r);
 /* Neither moves the receiver, nor applies the filter. */
 MUST_USE int address_show(struct console *c, const char *address, struct err *err);
 MUST_USE int address_edit(struct console *c, const char *address, struct err *err);
+MUST_USE int address_tombstone(struct console *c, const char *address, struct err *err);
 
 /* ---- receiver.c ---- */
 
@@ -246,6 +280,7 @@ MUST_USE int receiver_tail(struct console *c, int64_t count, struct err *err);
 MUST_USE int receiver_seek(struct console *c, struct place place, struct err *err);
 /* The other partitions continue at their ends. */
 MUST_USE int receiver_seek_address(struct console *c, struct address at, struct err *err);
+bool receiver_reads_committed(const struct receiver *r);
 /* From `from` to the current end. */
 void receiver_range_init(const struct receiver *r, struct range *range, struct place from);
 int32_t receiver_partition_count(const struct console *c);
@@ -254,6 +289,57 @@ MUST_USE int receiver_check_partition(struct console *c, int64_t partition, stru
 void receiver_resume(struct console *c);
 /* Waits up to a tick for records, and shows them. */
 void receiver_step(struct console *c);
+
+/* ---- merge.c ---- */
+
+/* Borrows the consumer, whose partitions it pauses and resumes. */
+struct merge *merge_new(struct consumer *consumer, int32_t partition_count);
+void merge_free(struct merge *m); /* NULL is fine */
+/* Copies the batch. False for a partition that was added later, which is not merged. */
+bool merge_add(struct merge *m, const struct consumer_batch *batch);
+/* The oldest record, borrowed until merge_pop(). NULL if there is none or, with `waits`, if a
+ * partition may still deliver an older one. */
+const struct record_view *merge_peek(struct merge *m, bool waits);
+void merge_pop(struct merge *m, int32_t partition);
+/* The records that are queued for a partition; 0 for a NULL merge. */
+size_t merge_count(const struct merge *m, int32_t partition);
+
+/* ---- hold.c ---- */
+
+/* Before a line is executed. */
+void hold_release(struct console *c);
+/* After it, if its output is to stay on the screen. */
+void hold_start(struct console *c);
+/* Accounts for printed rows. */
+void hold_add_rows(struct console *c, uint64_t count);
+/* Whether another record would scroll the answer away. */
+bool hold_is_due(const struct console *c);
+/* Updates `waiting_count` from time to time, while the receiver is paused. */
+void hold_count_waiting(struct console *c);
+
+/* ---- pattern.c ---- */
+
+/* A regular expression for these JSON tokens, with any white space between them. */
+const char *pattern_of_json(struct arena *a, const char *json);
+/* `regex`, but with any white space after the name of a JSON member. */
+const char *pattern_of_regex(struct arena *a, const char *regex);
+
+/* ---- layout.c ---- */
+
+enum layout {
+	LAYOUT_LINE,    /* 0@42 10:15:02+02:00 [key] value  name=value */
+	LAYOUT_ONELINE, /* the same, truncated to one row */
+	LAYOUT_WHOLE,   /* a line for each field, indented JSON, and no truncation */
+};
+
+/* Fills an empty `out`, with escapes and a final newline. Errors as formatter_part(). */
+MUST_USE int layout_record(struct out *out, enum layout layout, struct formatter *f,
+			   const struct record_view *v, struct err *err);
+/* formatter_part() for the key, which is never indented, so that it can be typed back. */
+MUST_USE int layout_key(struct formatter *f, const struct record_view *v, struct str *out,
+			struct err *err);
+/* The rows that lines take on the terminal. Their only escape sequences are those of tone.h. */
+uint64_t layout_rows(struct str lines);
 
 /* ---- display.c ---- */
 
@@ -267,7 +353,7 @@ int display_select(struct console *c, const struct record_view *v,
 /* Prints the record if it is selected. With `may_omit`, a full window only counts it. Returns what
  * display_select() does. */
 int display_record(struct console *c, const struct record_view *v, bool may_omit);
-/* Prints all of a record, with a line for each field. */
+/* Prints all of a record, through the pager if it exceeds the screen. */
 MUST_USE int display_whole(struct console *c, const struct record_view *v, struct err *err);
 bool display_page_is_full(const struct display *d);
 /* Reports the omitted records, and starts a new window. */
@@ -288,6 +374,9 @@ MUST_USE int sender_send_text(struct console *c, const char *text, bool is_docum
 MUST_USE int sender_send_copy(struct console *c, const struct record_view *original,
 			      const char *value, const char *format,
 			      const struct serde_origin *origin, struct err *err);
+/* Sends a tombstone. `partition` may be -1. */
+MUST_USE int sender_delete(struct console *c, struct stored_key key, int32_t partition,
+			   struct err *err);
 /* The value in `text`; NULL if the key delimiter is missing. */
 const char *sender_value_of(const struct sender *s, const char *text);
 /* A NULL id is generated. */
@@ -304,6 +393,7 @@ bool external_is_offered(const struct command *command);
 MUST_USE int external_run(struct console *c, const struct shell_words *words, struct err *err);
 /* The same, but appends its standard output to `out`. Failures are silent. */
 void external_capture(struct console *c, const struct shell_words *words, struct out *out);
+MUST_USE int external_page(struct console *c, struct str text, struct err *err);
 /* Lets the user edit *text, and gives the result in c->scratch, without its final newline.
  * E_INTERRUPTED: it is empty, or it is unchanged and the user declines to send it. */
 MUST_USE int external_edit(struct console *c, const char **text, struct err *err);

@@ -5,11 +5,9 @@
 #include "base/affix.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "output/escape.h"
 #include "output/print.h"
 #include "output/print_buffered.h"
 #include "output/text_width.h"
-#include "schema/config.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -19,8 +17,8 @@
 #define WINDOW_ROWS_MAX 100
 /* The rows of a page that are left for the command, the hint and the prompt. */
 #define PAGE_MARGIN_ROWS 4
-/* Half a screen. */
-#define FIELD_COLUMNS_MAX 1000
+/* From here on, \oneline is suggested. */
+#define LONG_RECORD_ROWS 4
 
 /* An interrupted filter cannot run again, so Ctrl-C stops only one that blocks the loop. */
 static bool display_is_interrupted(void)
@@ -36,18 +34,15 @@ static void display_stop_filter(struct display *d)
 
 int display_configure(struct console *c, const struct console_args *args, struct err *err)
 {
-	const struct registry_env env = registry_env_of(&c->args->cluster);
 	struct display *d = xcalloc(1, sizeof(*d));
-	struct registry_args registry = args->registry;
 	const struct decoding_options options = {.cluster = &c->args->cluster,
-						 .registry = &registry,
+						 .registry = &args->registry,
 						 .selection = &d->args.selection,
 						 .formatter = &d->args.formatter,
 						 .output = args->output,
-						 .greps_decoded = args->greps_json,
+						 .automatic = DECODING_AUTO_ALL,
 						 .is_interrupted = display_is_interrupted};
 	const char *format = args->formatter.format;
-	bool has_registry = config_names_registry(&registry, &env, NULL, &c->scratch);
 	bool had_filter = c->display && c->display->decoding.selector;
 	int rc;
 
@@ -55,11 +50,6 @@ int display_configure(struct console *c, const struct console_args *args, struct
 	/* The prompt would overwrite an unterminated line. */
 	if (format && !text_ends_with(format, "\\n"))
 		d->args.formatter.format = arena_printf(&c->run->arena, "%s\\n", format);
-	if (has_registry && !serde_format(&registry, SERDE_KEY))
-		registry.key_format = SERDE_AUTO;
-	if (has_registry && !serde_format(&registry, SERDE_VALUE))
-		registry.value_format = SERDE_AUTO;
-	registry.raw_on_error = true;
 	/* Only one jq program can be interruptible at a time. */
 	if (had_filter)
 		display_stop_filter(c->display);
@@ -83,99 +73,6 @@ void display_free(struct display *d)
 	if (d)
 		decoding_fini(&d->decoding);
 	free(d);
-}
-
-/* ---- The console's own format ------------------------------------------------------------- */
-
-static void print_field(const char *before, struct str text, enum tone tone)
-{
-	struct out fitted;
-
-	if (str_is_null(text)) {
-		text = STR_LIT("(null)");
-		tone = TONE_DIM;
-	}
-	out_init(&fitted, CONSOLE_TEXT_BYTES_MAX);
-	text_width_fit(&fitted, text, FIELD_COLUMNS_MAX, STR_LIT("... (truncated)"));
-	print_text("%s%s%.*s%s", before, tone_on(tone), (int)fitted.len,
-		   fitted.len > 0 ? (const char *)fitted.data : "", tone_off());
-	out_fini(&fitted);
-}
-
-/* Decodes the key and the value, and prints the address and the time. */
-static int display_head(struct formatter *f, const struct record_view *v,
-			struct str parts[SERDE_VALUE + 1], struct err *err)
-{
-	arena_reset(&f->scratch);
-	for (enum serde_part part = SERDE_KEY; part <= SERDE_VALUE; part++) {
-		int rc = formatter_part(f, v, part, &parts[part], err);
-
-		if (rc < 0)
-			return rc;
-	}
-	print_text("%s%d@%" PRId64 " %s%s ", tone_on(TONE_DIM), v->partition, v->record->offset,
-		   shown_time_format(&f->scratch, v->record->timestamp, clock_wall_ms()),
-		   tone_off());
-	return 0;
-}
-
-static void print_whole_field(const char *label, struct str text)
-{
-	print_text("\n%s%s:%s ", tone_on(TONE_DIM), label, tone_off());
-	if (str_is_null(text))
-		print_field("", text, TONE_DIM);
-	else
-		print_lines(text);
-}
-
-int display_whole(struct console *c, const struct record_view *v, struct err *err)
-{
-	struct str parts[SERDE_VALUE + 1];
-	struct record_header header;
-	const uint8_t *pos = NULL;
-	int rc = display_head(&c->display->decoding.formatter, v, parts, err);
-
-	if (rc < 0)
-		return rc;
-	print_whole_field("key", parts[SERDE_KEY]);
-	while (record_header_next(v->record, &pos, &header)) {
-		const char *name = escape_terminal_str(&c->scratch, header.key);
-
-		print_whole_field(arena_printf(&c->scratch, "header %s", name),
-				  (struct str){(const char *)header.value.data, header.value.len});
-	}
-	print_whole_field("value", parts[SERDE_VALUE]);
-	print_byte('\n');
-	shown_keys_add(c, v);
-	return 0;
-}
-
-/* 0@42 10:15:02+02:00 [key] value  name=value */
-static int display_line(struct console *c, const struct record_view *v, struct err *err)
-{
-	struct formatter *f = &c->display->decoding.formatter;
-	struct str parts[SERDE_VALUE + 1];
-	struct record_header header;
-	const uint8_t *pos = NULL;
-	int rc = display_head(f, v, parts, err);
-
-	if (rc < 0)
-		return rc;
-	if (!str_is_null(parts[SERDE_KEY])) {
-		print_field("[", parts[SERDE_KEY], TONE_CYAN);
-		print_text("] ");
-	}
-	if (f->is_pretty && !str_is_null(parts[SERDE_VALUE]))
-		print_lines(parts[SERDE_VALUE]);
-	else
-		print_field("", parts[SERDE_VALUE], TONE_PLAIN);
-	while (record_header_next(v->record, &pos, &header)) {
-		print_field("  ", header.key, TONE_DIM);
-		print_field("=", (struct str){(const char *)header.value.data, header.value.len},
-			    TONE_DIM);
-	}
-	print_byte('\n');
-	return 0;
 }
 
 /* ---- Records ------------------------------------------------------------------------------ */
@@ -213,26 +110,35 @@ int display_select(struct console *c, const struct record_view *v,
 	return MAX(count, 0);
 }
 
-/* The rows that lines take on the terminal. Their only escape sequences are those of tone.h. */
-static uint64_t rows_of(struct str lines, size_t width)
+static int display_layout(struct console *c, const struct record_view *v, enum layout layout,
+			  struct err *err)
 {
-	size_t start = 0, columns = 0;
-	uint64_t rows = 0;
+	unsigned width, height;
+	struct out out;
 
-	for (size_t i = 0; i < lines.len; i++) {
-		if (lines.data[i] != '\n' && lines.data[i] != '\033')
-			continue;
-		columns += text_width((struct str){lines.data + start, i - start});
-		if (lines.data[i] == '\n') {
-			rows += 1 + (columns > 0 ? (columns - 1) / width : 0);
-			columns = 0;
-		} else {
-			while (i < lines.len && lines.data[i] != 'm')
-				i++;
-		}
-		start = i + 1;
-	}
-	return rows;
+	terminal_size(&width, &height);
+	out_init(&out, SIZE_MAX / 2);
+
+	int rc = layout_record(&out, layout, &c->display->decoding.formatter, v, err);
+	const struct str text = {(const char *)out.data, out.len};
+	const uint64_t rows = layout_rows(text);
+
+	if (rc == 0 && layout == LAYOUT_WHOLE && rows >= height)
+		rc = external_page(c, text, err);
+	else if (rc == 0)
+		print_str(text);
+	if (layout == LAYOUT_WHOLE)
+		hold_add_rows(c, rows);
+	else if (rows >= LONG_RECORD_ROWS && !c->display->args.formatter.is_pretty)
+		c->has_long_records = true;
+	out_fini(&out);
+	return rc;
+}
+
+int display_whole(struct console *c, const struct record_view *v, struct err *err)
+{
+	shown_keys_add(c, v);
+	return display_layout(c, v, LAYOUT_WHOLE, err);
 }
 
 static void display_print(struct console *c, const struct record_view *v)
@@ -244,15 +150,18 @@ static void display_print(struct console *c, const struct record_view *v)
 	int rc;
 
 	prompt_hide(c->prompt);
-	if (d->args.output || d->args.formatter.format)
+	if (c->is_oneline)
+		rc = display_layout(c, v, LAYOUT_ONELINE, &err);
+	else if (d->args.output || d->args.formatter.format)
 		rc = formatter_print(&d->decoding.formatter, v, &err);
 	else
-		rc = display_line(c, v, &err);
+		rc = display_layout(c, v, LAYOUT_LINE, &err);
 	if (rc < 0)
 		display_warn(c, v, &err);
 	/* The beginning of a record that is larger than the buffer is already written. */
-	d->record_rows = (print_written() - start_bytes) / width + rows_of(print_buffered(), width);
+	d->record_rows = (print_written() - start_bytes) / width + layout_rows(print_buffered());
 	d->row_count += d->record_rows;
+	hold_add_rows(c, d->record_rows);
 	print_flush();
 }
 

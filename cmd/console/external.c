@@ -1,7 +1,8 @@
-/* The console's child processes: other kavka commands and the editor. */
+/* The console's child processes: other kavka commands, the editor and the pager. */
 #include "cmd/cli/connection/profile.h"
 #include "cmd/cli/help/hint.h"
 #include "cmd/cli/process/no_exec.h"
+#include "cmd/cli/terminal/pager.h"
 #include "cmd/console/console_int.h"
 
 #include "base/memory_file.h"
@@ -93,6 +94,7 @@ int external_run(struct console *c, const struct shell_words *words, struct err 
 	rc = external_start(c, words, options, &child, err);
 	if (rc == 0)
 		rc = external_wait(c, child.pid, words->items[0], err);
+	hold_add_rows(c, UINT16_MAX); /* their number is unknown */
 	/* The command may have added partitions or subjects. */
 	c->format.is_rechecked = false;
 	if (strcmp(command_find(words->items[0])->name, "registry") == 0)
@@ -118,6 +120,28 @@ void external_capture(struct console *c, const struct shell_words *words, struct
 		out_bytes(out, block, (size_t)len);
 	close(child.pipes[STDOUT_FILENO]);
 	subprocess_wait(child.pid, NULL);
+}
+
+int external_page(struct console *c, struct str text, struct err *err)
+{
+	/* The shell must outlast a pager that handles Ctrl-C. PAGER=less needs -R for colors. */
+	static const char script[] = "trap : INT; export LESS=\"-R $LESS\"; " PAGER_SCRIPT;
+	const int fd = memory_file(text.data, text.len);
+	const struct subprocess_options options = {
+		.path = "/bin/sh",
+		.argv = (const char *[]){"sh", "-c", script, NULL},
+		.stdio = {fd, STDOUT_FILENO, STDERR_FILENO},
+	};
+	struct subprocess child;
+
+	if (fd < 0)
+		return err_sys(err, -errno, "cannot store the text for the pager");
+	prompt_suspend(c->prompt);
+
+	int rc = subprocess_start(&child, &options, err);
+
+	close(fd);
+	return rc < 0 ? rc : external_wait(c, child.pid, "the pager", err);
 }
 
 static int external_edit_file(struct console *c, const char *path, const char **text,

@@ -21,6 +21,8 @@
 #define TAIL_PATIENCE_MS 5000
 /* A shorter outage, such as a leader election, is not reported. */
 #define OUTAGE_MS 2000
+/* A partition that a merge resumes waits for the pending fetch of the idle ones. */
+#define MERGE_CONFIG "fetch.max.wait.ms=100"
 
 static void receiver_assigned(void *ctx, const struct position *parts, size_t count)
 {
@@ -35,12 +37,14 @@ static void receiver_assigned(void *ctx, const struct position *parts, size_t co
 			    list.text);
 }
 
-int receiver_open(struct console *c, const char *group, struct err *err)
+/* `config` is an additional "key=value" outside a group, or NULL. */
+static int receiver_open_with(struct console *c, const char *group, const char *config,
+			      struct err *err)
 {
 	const struct consumer_options options = {
 		.assigned = receiver_assigned, .ctx = c, .records_max = BATCH_RECORDS_MAX};
 	const char *pairs[] = {"allow.auto.create.topics=false", "enable.auto.commit=false",
-			       "auto.offset.reset=earliest", NULL};
+			       "auto.offset.reset=earliest", config, NULL};
 	const struct str topic = str_of(c->topic);
 	struct receiver *r = &c->receiver;
 	int rc;
@@ -71,6 +75,11 @@ int receiver_open(struct console *c, const char *group, struct err *err)
 	return 0;
 }
 
+int receiver_open(struct console *c, const char *group, struct err *err)
+{
+	return receiver_open_with(c, group, NULL, err);
+}
+
 void receiver_close(struct console *c)
 {
 	struct receiver *r = &c->receiver;
@@ -88,6 +97,7 @@ void receiver_close(struct console *c)
 	skipped_fini(&r->filtered);
 	if (r->group)
 		console_say(c, TONE_DIM, "left group %s", r->group);
+	merge_free(r->merge);
 	consumer_free(r->consumer);
 	r->consumer = NULL;
 	session_disconnect(c, &r->connection);
@@ -138,8 +148,9 @@ void receiver_resume(struct console *c)
 	/* This fails for the partitions of other members. */
 	for (size_t i = 0; i < count; i++)
 		(void)!consumer_pause(c->receiver.consumer, parts[i].topic, parts[i].partition,
-				      false);
-	c->receiver.is_paused = false;
+				      merge_count(c->receiver.merge, parts[i].partition) > 0);
+	c->receiver.is_paused = c->receiver.is_held = false;
+	c->hold.waiting_count = c->hold.counted_ms = 0;
 	c->receiver.reported = (struct err){0};
 	display_restart(c);
 }
@@ -152,13 +163,23 @@ static void receiver_assign(struct console *c, const struct position *parts, siz
 	c->receiver.partition_count = (int32_t)count;
 }
 
-void receiver_range_init(const struct receiver *r, struct range *range, struct place from)
+bool receiver_reads_committed(const struct receiver *r)
 {
 	const char *isolation = client_config_str(r->connection.config, CC_ISOLATION_LEVEL);
 
-	range_init(range, from, (struct place){.kind = PLACE_END}, -1,
-		   strcasecmp(isolation, "read_committed") == 0);
+	return strcasecmp(isolation, "read_committed") == 0;
+}
+
+void receiver_range_init(const struct receiver *r, struct range *range, struct place from)
+{
+	range_init(range, from, (struct place){.kind = PLACE_END}, -1, receiver_reads_committed(r));
 	range->stops_at_end = true;
+}
+
+static void receiver_end_merge(struct receiver *r)
+{
+	merge_free(r->merge);
+	r->merge = NULL;
 }
 
 /* The range applies to the partition `only`, and the others go to their ends. -1: to all. */
@@ -173,9 +194,16 @@ static int receiver_start_range(struct console *c, struct range *range, int32_t 
 
 	int rc = range_resolve(range, c->receiver.connection.client, parts + MAX(only, 0),
 			       only < 0 ? count : 1, clock_wall_ms(), err);
+	bool merges = range->from.kind == PLACE_TIME && count > 1;
 
+	/* A merge relies on the consumer's end offsets, which are stale after a pause. */
+	if (rc == 0 && merges)
+		rc = receiver_open_with(c, NULL, MERGE_CONFIG, err);
 	if (rc < 0)
 		return rc;
+	receiver_end_merge(&c->receiver);
+	if (merges)
+		c->receiver.merge = merge_new(c->receiver.consumer, (int32_t)count);
 	receiver_assign(c, parts, count);
 	receiver_resume(c);
 	range_defer(range, c->receiver.consumer, parts, count);
@@ -272,6 +300,7 @@ static void receiver_continue(struct console *c, struct range *range)
 		parts[i].offset = part ? part->tail_offset : OFFSET_END;
 		is_held |= part && part->is_held;
 	}
+	receiver_end_merge(&c->receiver);
 	receiver_assign(c, parts, count);
 	receiver_resume(c);
 	c->receiver.is_paging = c->receiver.is_searching = false;
@@ -329,33 +358,65 @@ static void receiver_count(struct console *c, const struct record_view *v, bool 
 			    r->group);
 }
 
-static void receiver_show(struct console *c, const struct consumer_batch *batch)
+/* False if the receiver is paused before this record. */
+static bool receiver_show(struct console *c, const struct record_view *v)
 {
 	struct receiver *r = &c->receiver;
+	const struct record_view *results;
 
+	if (r->is_paused)
+		return false;
+	if (r->is_paging && display_page_is_full(c->display)) {
+		console_say(c, TONE_DIM, "Press Enter for more%s.",
+			    r->group ? "" : ", or type \\tail for the newest records");
+		r->is_paused = true;
+		return false;
+	}
+
+	bool holds = hold_is_due(c);
+	int selected = holds ? display_select(c, v, &results) : display_record(c, v, !r->is_paging);
+
+	r->is_held = holds && selected > 0;
+	if (r->is_held || selected < 0) {
+		console_say(c, TONE_DIM, "Press Enter to %s.", r->is_held ? "resume" : "retry");
+		r->is_paused = true;
+		return false;
+	}
+	r->match_count += selected > 0;
+	receiver_count(c, v, selected > 0);
+	return true;
+}
+
+static void receiver_show_batch(struct console *c, const struct consumer_batch *batch)
+{
 	for (size_t i = 0; i < batch->count; i++) {
 		const struct record_view view = batch_view(batch, i);
 
-		if (r->is_paging && !r->is_paused && display_page_is_full(c->display)) {
-			console_say(c, TONE_DIM, "Press Enter for more%s.",
-				    r->group ? "" : ", or type \\tail for the newest records");
-			r->is_paused = true;
-		}
+		if (receiver_show(c, &view))
+			continue;
+		(void)!consumer_pause(c->receiver.consumer, view.topic, view.partition, true);
+		consumer_rewind(c->receiver.consumer, view.topic, view.partition,
+				view.record->offset);
+		return;
+	}
+}
 
-		int selected = r->is_paused ? 0 : display_record(c, &view, !r->is_paging);
+/* A partition that cannot be read does not hold up the others. */
+static const struct record_view *receiver_next_merged(const struct receiver *r)
+{
+	if (!r->merge || r->is_paused)
+		return NULL;
+	return merge_peek(r->merge, !r->is_unreachable && r->reported.code == 0);
+}
 
-		if (selected < 0) {
-			console_say(c, TONE_DIM, "Press Enter to retry.");
-			r->is_paused = true;
-		}
-		if (r->is_paused) {
-			(void)!consumer_pause(r->consumer, view.topic, view.partition, true);
-			consumer_rewind(r->consumer, view.topic, view.partition,
-					view.record->offset);
+static void receiver_show_merged(struct console *c)
+{
+	for (size_t i = 0; i < BATCH_RECORDS_MAX; i++) {
+		const struct record_view *v = receiver_next_merged(&c->receiver);
+
+		if (!v || !receiver_show(c, v))
 			return;
-		}
-		r->match_count += selected > 0;
-		receiver_count(c, &view, selected > 0);
+		merge_pop(c->receiver.merge, v->partition);
 	}
 }
 
@@ -390,26 +451,35 @@ void receiver_step(struct console *c)
 	struct receiver *r = &c->receiver;
 	struct consumer_batch batch;
 	struct err err = {0};
+	const bool was_paused = r->is_paused;
 	int rc;
 
 	receiver_reassign(c);
-	rc = consumer_poll(r->consumer, CONSOLE_TICK_MS, &batch, &err);
+	rc = consumer_poll(r->consumer, receiver_next_merged(r) ? 0 : CONSOLE_TICK_MS, &batch,
+			   &err);
 	receiver_check_reachable(c);
 	if (rc > 0) {
-		receiver_show(c, &batch);
+		if (!r->merge || !merge_add(r->merge, &batch))
+			receiver_show_batch(c, &batch);
 	} else if (rc < 0 && rc != E_INTERRUPTED) {
 		if (rc != r->reported.code || err.kafka_error != r->reported.kafka_error)
 			console_report(c, &err);
 		r->reported = err;
 		/* A permanent error would be returned again at once. */
 		client_sleep(r->connection.client, CONSOLE_TICK_MS);
-	} else if (r->is_paging && !r->is_paused && consumer_is_caught_up(r->consumer)) {
+	} else if (r->is_paging && !r->is_paused && consumer_is_caught_up(r->consumer) &&
+		   !receiver_next_merged(r)) {
+		receiver_end_merge(r);
 		if (r->is_searching)
 			receiver_report_matches(c, r->match_count, true);
 		r->is_searching = false;
 		r->is_paging = r->group != NULL;
 		display_restart(c);
 	}
+	receiver_show_merged(c);
 	if (!r->is_paging)
 		display_tick(c);
+	/* Not before the prompt shows the pause, since counting may be slow. */
+	if (was_paused)
+		hold_count_waiting(c);
 }

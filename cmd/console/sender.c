@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "client/guard/guard.h"
 #include "json/write.h"
+#include "schema/record_id.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -123,6 +124,11 @@ static void sender_registered(void *ctx, const char *text)
 	console_say(ctx, TONE_YELLOW, "%s", text);
 }
 
+static int sender_ensure_open(struct console *c, struct err *err)
+{
+	return c->sender.producer ? sender_check_txn(&c->sender, err) : sender_open(c, NULL, err);
+}
+
 /* Opens the producer, and gives a serializer. A format may be NULL. */
 static int sender_prepare(struct console *c, const char *key_format, const char *value_format,
 			  struct serde **out, struct err *err)
@@ -130,7 +136,7 @@ static int sender_prepare(struct console *c, const char *key_format, const char 
 	const struct registry_env env = registry_env_of(&c->args->cluster);
 	struct registry_args *args =
 		arena_memdup(&c->scratch, &c->display->args.registry, sizeof(*args));
-	int rc = sender_check_txn(&c->sender, err);
+	int rc = sender_ensure_open(c, err);
 
 	args->is_writing = true;
 	/* With a schema, an explicit format would require a registry. */
@@ -138,8 +144,6 @@ static int sender_prepare(struct console *c, const char *key_format, const char 
 		args->key_format = key_format;
 	if (!args->value_schema)
 		args->value_format = value_format;
-	if (rc == 0 && !c->sender.producer)
-		rc = sender_open(c, NULL, err);
 	if (rc == 0)
 		rc = serde_new(out, args, &env, NULL, err);
 	if (rc == 0)
@@ -220,13 +224,17 @@ int sender_send(struct console *c, const char *key, const char *value, struct er
 					 .header_count = s->header_count};
 	const char *key_format = NULL, *value_format = NULL;
 	struct serde *serde = NULL;
+	struct stored_key shown;
 	int rc = key ? topic_format_choose(c, SERDE_KEY, &key_format, err) : 0;
 
 	if (rc == 0 && value)
 		rc = topic_format_choose(c, SERDE_VALUE, &value_format, err);
 	if (rc == 0)
 		rc = sender_prepare(c, key_format, value_format, &serde, err);
-	if (rc == 0)
+	/* The escapes of a binary key stand for its bytes. */
+	if (rc == 0 && key && !key_format && shown_keys_find(c, key, &shown, NULL) == 1)
+		record.key = shown.bytes;
+	else if (rc == 0)
 		rc = sender_encode(c, serde, SERDE_KEY, &none, key, &record.key, err);
 	if (rc == 0)
 		rc = sender_encode(c, serde, SERDE_VALUE, &none, value, &record.value, err);
@@ -268,6 +276,27 @@ int sender_send_copy(struct console *c, const struct record_view *original, cons
 		rc = sender_route(c, record, err);
 	serde_free(serde);
 	return rc;
+}
+
+int sender_delete(struct console *c, struct stored_key key, int32_t partition, struct err *err)
+{
+	const struct sender *s = &c->sender;
+	struct record_header *headers =
+		arena_array(&c->scratch, s->header_count + 1, sizeof(*headers));
+	struct producer_record record = {.topic = str_of(c->topic),
+					 .partition = partition,
+					 .timestamp = -1,
+					 .key = key.bytes,
+					 .headers = headers};
+	int rc = sender_ensure_open(c, err);
+
+	for (size_t i = 0; i < s->header_count; i++)
+		headers[record.header_count++] = s->headers[i];
+	/* Consumers need it to decode the key. */
+	if (key.schema_id.data)
+		headers[record.header_count++] = (struct record_header){
+			.key = str_of(record_id_header_key(SERDE_KEY)), .value = key.schema_id};
+	return rc < 0 ? rc : sender_route(c, record, err);
 }
 
 const char *sender_value_of(const struct sender *s, const char *text)

@@ -189,8 +189,8 @@ int session_use_topic(struct console *c, const char *topic, bool shows_past, str
 	rc = receiver_open(c, NULL, err);
 	if (rc < 0 || is_new)
 		return rc;
-	if (shows_past && c->args->from_beginning)
-		return receiver_seek(c, (struct place){.kind = PLACE_BEGINNING}, err);
+	if (shows_past && c->args->from.kind != PLACE_NONE)
+		return receiver_seek(c, c->args->from, err);
 	return receiver_tail(c, shows_past ? c->args->tail : 0, err);
 }
 

@@ -1,22 +1,13 @@
-/* How the console serializes keys and values. Each of the two follows the first rule that applies:
- *
- *	the user gave a format				that format
- *	a subject exists, but only plain data was read	plain text, with a warning
- *	a subject exists				its latest schema
- *	data with a schema id was read			refused
- *	otherwise					plain text
+/* How the console serializes keys and values: in the format that the user gave, or else by the
+ * rule of part_format.h.
  *
  * A given format follows the user to other topics, but the permission to store plain text among
  * serialized records does not. */
 #include "cmd/console/console_int.h"
 
-#include "schema/config.h"
-#include "schema/schemas.h"
+#include "schema/record_id.h"
 
 #include <string.h>
-
-/* Shorter than the default, because a lookup also delays those who use no schemas. */
-#define LOOKUP_TIMEOUT_MS 5000
 
 static const char *const part_names[] = {[SERDE_KEY] = "key", [SERDE_VALUE] = "value"};
 
@@ -84,74 +75,36 @@ static bool topic_format_is_forced(const struct console *c, enum serde_part part
 
 /* ---- Learned formats ---------------------------------------------------------------------- */
 
-static int subject_look_up(struct console *c, struct schemas *schemas, enum serde_part part,
-			   struct err *err)
-{
-	static const char *const formats[] = {[SCHEMA_AVRO] = "avro",
-					      [SCHEMA_JSON] = "json-schema",
-					      [SCHEMA_PROTOBUF] = "protobuf"};
-	const char *subject = arena_printf(&c->scratch, "%s-%s", c->topic, part_names[part]);
-	const struct schema *schema;
-
-	if (topic_format_is_forced(c, part))
-		return 0;
-
-	int rc = schemas_by_subject(schemas, subject, "latest", &schema, err);
-
-	if (rc < 0 && rc != E_NOT_FOUND)
-		return err_add(err, rc, "subject %s", subject);
-	c->format.parts[part].of_subject = rc == 0 ? formats[schema->kind] : NULL;
-	return 0;
-}
-
 void topic_format_look_up(struct console *c)
 {
 	const struct registry_env env = registry_env_of(&c->args->cluster);
-	struct registry_args args = c->display->args.registry;
-	struct schemas *schemas = NULL;
-	struct http_config config;
-	struct err err = {0};
 
-	if (!c->topic || args.ignores_registry ||
-	    !config_names_registry(&args, &env, NULL, &c->scratch)) {
-		c->format.parts[SERDE_KEY].of_subject = NULL;
-		c->format.parts[SERDE_VALUE].of_subject = NULL;
-		return;
+	/* The value comes first, since the user may have access to only its subject. */
+	for (int part = SERDE_VALUE; part >= SERDE_KEY; part--) {
+		struct part_format *p = &c->format.parts[part];
+		struct err err = {0};
+
+		if (!c->topic) {
+			p->of_subject = NULL;
+		} else if (!topic_format_is_forced(c, part) &&
+			   part_format_look_up(p, c->display->args.registry, &env, c->topic, part,
+					       &err) < 0) {
+			console_say(c, TONE_YELLOW, "%s", err_message(&err));
+			return;
+		}
 	}
-	if (args.timeout_ms == 0)
-		args.timeout_ms = LOOKUP_TIMEOUT_MS;
-
-	int rc = config_read(&config, &args, &env, NULL, &c->scratch, &err);
-
-	if (rc == 0)
-		rc = schemas_new(&schemas, &config, &err);
-	if (rc == 0)
-		rc = subject_look_up(c, schemas, SERDE_VALUE, &err);
-	if (rc == 0)
-		rc = subject_look_up(c, schemas, SERDE_KEY, &err);
-	if (rc < 0)
-		console_say(c, TONE_YELLOW, "cannot tell whether the topic has a schema: %s",
-			    err_message(&err));
-	schemas_free(schemas);
 }
 
 void topic_format_observe(struct console *c, const struct record *record)
 {
-	const struct serde *serde = c->display->decoding.formatter.serde;
-
 	for (enum serde_part part = SERDE_KEY; part <= SERDE_VALUE; part++) {
 		struct slice bytes = part == SERDE_KEY ? record->key : record->value;
 
-		if (schema_has_frame(bytes) || serde_has_schema_id(serde, part, record))
+		if (record_id_is_present(record, part))
 			c->format.parts[part].has_schema = true;
 		else if (bytes.len > 0)
 			c->format.parts[part].has_plain = true;
 	}
-}
-
-static const char *part_format_learned(const struct part_format *p)
-{
-	return p->has_plain && !p->has_schema ? NULL : p->of_subject;
 }
 
 const char *topic_format_of(const struct console *c, enum serde_part part)

@@ -3,11 +3,11 @@
 #include "cmd/cli/records/keep_progress.h"
 #include "cmd/cli/records/notice.h"
 #include "cmd/consumer/consumer_int.h"
-#include "cmd/consumer/display_setup.h"
 #include "cmd/consumer/report.h"
 #include "cmd/consumer/scan.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define AT(field) offsetof(struct consumer_args, field)
 
@@ -27,7 +27,7 @@ static const struct opt consumer_opts[] = {
 	 .complete = COMPLETE_WORDS, .words = "beginning end stored earliest latest",
 	 .summary = "Start at N, -N from the end, or @TIME",
 	 .help = "The start position: an offset, beginning (earliest), end (latest), stored, -N "
-		 "from the end, +N from the beginning, or @TIME."},
+		 "from the end, +N from the beginning, @TIME, or PARTITION@OFFSET."},
 	{"from-beginning", OPT_FLAG, AT(from_beginning),
 	 .summary = "Start at the earliest offset",
 	 .help = "Start at the earliest offset if the group has no committed offset."},
@@ -204,10 +204,31 @@ const struct command cmd_consumer = {
 	.first_steps = consumer_first_steps,
 };
 
+static void consumer_check_format(const struct run *run, const char *format)
+{
+	if (!format || !word_in(FORMATTER_OUTPUT_WORDS, format, strlen(format)))
+		return;
+	output_warn(run, "--format %s prints the word '%s' for each record; did you mean --%s%s?",
+		    format, format, strcmp(format, "json") == 0 ? "" : "output ", format);
+}
+
+static enum outage_policy consumer_outage_policy(const struct consuming *k)
+{
+	if (k->args->exec)
+		return OUTAGE_FAILS_ALL;
+	if (k->args->is_share ? !k->args->is_released : k->plan.commits)
+		return OUTAGE_FAILS_FILTERS;
+	return OUTAGE_TOLERATED;
+}
+
 static int consumer_init_decoding(struct consuming *k, struct err *err)
 {
 	const struct consumer_args *args = k->args;
+	const bool is_displayed = !args->exec && !k->run->is_apache && !args->confluent_format;
 	const struct decoding_options options = {
+		.automatic = is_displayed ? DECODING_AUTO_DISPLAY : DECODING_AUTO_NONE,
+		.outage_policy = consumer_outage_policy(k),
+		.run = k->run,
 		.cluster = &args->cluster,
 		.registry = &args->registry,
 		.selection = &args->selection,
@@ -229,12 +250,8 @@ static int consumer_init_decoding(struct consuming *k, struct err *err)
 	f->ends_lines = args->policy->ends_lines;
 	f->decodes_null = args->policy->decodes_null && !args->confluent_format;
 	f->print_topic = args->topic_count != 1;
-	if (args->exec)
-		serde_set_outage_policy(f->serde, OUTAGE_FAILS_ALL);
-	else if (args->is_share ? !args->is_released : k->plan.commits)
-		serde_set_outage_policy(f->serde, OUTAGE_FAILS_FILTERS);
-	if (!args->exec)
-		display_setup(k->run, &k->decoding, &options);
+	if (is_displayed)
+		consumer_check_format(k->run, args->formatter.format);
 	return 0;
 }
 

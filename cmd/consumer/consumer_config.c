@@ -39,6 +39,31 @@ static int check_offset(const struct run *run, struct consumer_args *args, const
 	return 0;
 }
 
+/* Turns PARTITION@OFFSET, given to --offset or after the topic, into --partition and --offset. */
+static int check_address(struct run *run, struct consumer_args *args, struct err *err)
+{
+	struct opt_list *names = &args->topic_names;
+	struct address at;
+
+	if (names->count > 1 && address_parse(names->items[names->count - 1], &at)) {
+		if (opt_given_count(run, "offset since") > 0)
+			return err_set(err, E_USAGE,
+				       "an address cannot be combined with --offset or --since");
+		args->offsets = (struct opt_list){&names->items[--names->count], 1};
+	}
+	for (unsigned i = 0; i < args->offsets.count; i++) {
+		const char **text = &args->offsets.items[i];
+
+		if (!address_parse(*text, &at))
+			continue;
+		if (args->partition || args->partitioner_name)
+			return err_set(err, E_USAGE, "%s: the partition is given twice", *text);
+		args->partition = arena_printf(&run->arena, "%d", at.partition);
+		*text = strchr(*text, '@') + 1;
+	}
+	return 0;
+}
+
 /* --key, --latest, --sort and --output table. */
 static int check_query(const struct run *run, struct consumer_args *args, struct err *err)
 {
@@ -221,7 +246,8 @@ static void collect_topics(struct run *run, struct consumer_args *args)
 
 int consumer_check(struct run *run, struct consumer_args *args, struct err *err)
 {
-	int rc = run->is_apache ? consumer_apache_check_topics(run, args, err) : 0;
+	int rc = run->is_apache ? consumer_apache_check_topics(run, args, err)
+				: check_address(run, args, err);
 
 	if (rc == 0)
 		rc = args->is_share ? check_share(args, err) : check_topics(run, args, err);

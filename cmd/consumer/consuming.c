@@ -160,7 +160,7 @@ static int consuming_print(struct consuming *k, const struct record_view *v, str
 	k->aborted_count += v->is_aborted;
 	scan_progress_yield(k);
 	for (int i = 0; i < count; i++)
-		if (formatter_print(&k->decoding.formatter, &results[i], err) < 0)
+		if (decoding_print(&k->decoding, &results[i], err) < 0)
 			return consuming_bad(k, v, err);
 	return 0;
 }

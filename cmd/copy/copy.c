@@ -190,12 +190,12 @@ static int copy_init_decoding(struct copy *c, struct err *err)
 		.formatter = &args->formatter,
 		.output = args->json ? "json" : NULL,
 		.is_stored = true,
+		/* The command of --pipe is a filter too. */
+		.outage_policy = OUTAGE_FAILS_ALL,
 	};
 	int rc = decoding_init(&c->decoding, &options, err);
 
 	c->options.selector = c->decoding.selector;
-	/* The command of --pipe is a filter too. */
-	serde_set_outage_policy(c->decoding.formatter.serde, OUTAGE_FAILS_ALL);
 	if (rc == 0 && c->decoding.formatter.serde && !c->options.selector && !args->pipe)
 		return err_set(err, E_USAGE,
 			       "a format or schema requires a filter or --pipe: records are copied "

@@ -54,6 +54,8 @@ static int peeking_init_decoding(struct peeking *k, struct err *err)
 {
 	const struct groups_args *args = k->g->args;
 	const struct decoding_options options = {
+		.automatic = DECODING_AUTO_HINT,
+		.run = k->g->run,
 		.cluster = &args->cluster,
 		.registry = &args->registry,
 		.formatter = &args->formatter,
@@ -167,7 +169,7 @@ static void peeking_print_records(struct peeking *k, const struct peek_target *t
 	for (const struct peek_record *r = t->records; r && print_failed() == 0; r = r->next) {
 		const struct record_view v = peeking_record(t, r);
 		struct err why = {0};
-		int rc = formatter_print(&k->decoding.formatter, &v, &why);
+		int rc = decoding_print(&k->decoding, &v, &why);
 
 		if (rc == 0) {
 			k->printed_count++;

@@ -1,4 +1,5 @@
 /* Standard input of the producer: a file, a pipe, or somebody who types. */
+#include "cmd/cli/records/part_format.h"
 #include "cmd/producer/producing.h"
 
 #include "base/mem.h"
@@ -324,6 +325,40 @@ static void typing_prompt(struct producing *p, const struct prompt_options *opti
 	p->delivery.prompt = p->prompt;
 }
 
+/* Warns if the part would be stored as plain text despite a subject. False: the lookup failed. */
+static bool typing_check_format(const struct producing *p, enum serde_part part)
+{
+	const struct registry_env env = registry_env_of(&p->args->cluster);
+	const char *word = part == SERDE_KEY ? "key" : "value", *topic = p->args->topic;
+	struct part_format format = {0};
+	struct err err = {0};
+
+	if (serde_has(p->maker.serde, part))
+		return true;
+	if (part_format_look_up(&format, p->args->registry, &env, topic, part, &err) < 0) {
+		output_warn(p->run, "%s", err_message(&err));
+		return false;
+	}
+	if (part_format_learned(&format))
+		output_warn(p->run,
+			    "%ss are sent as plain text, although subject %s-%s has a schema "
+			    "(--%s-format registry uses it)",
+			    word, topic, word, word);
+	return true;
+}
+
+static void typing_check_formats(const struct producing *p)
+{
+	const struct record_maker *m = &p->maker;
+
+	if (!p->args->topic || (m->format != INPUT_TEXT && m->format != INPUT_JSON))
+		return;
+	if (!m->is_tombstone && !typing_check_format(p, SERDE_VALUE))
+		return;
+	if (m->is_tombstone || m->key.data || m->key_field || m->reader.parse_key)
+		typing_check_format(p, SERDE_KEY);
+}
+
 void typing_announce(const struct producing *p)
 {
 	const char *cluster = connect_profile_name(&p->args->cluster, &p->run->arena);
@@ -333,6 +368,7 @@ void typing_announce(const struct producing *p)
 	output_note(p->run, "each line is sent to %s on %.*s; Ctrl-D exits",
 		    p->args->topic ? p->args->topic : "its topic", (int)strcspn(cluster, ","),
 		    cluster);
+	typing_check_formats(p);
 }
 
 void typing_report_creation(struct producing *p)

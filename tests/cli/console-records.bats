@@ -12,11 +12,7 @@ setup_file()
 	need tmux tmux
 	need kcat kcat
 	suite_start transaction.abort.timed.out.transaction.cleanup.interval.ms=200
-	REGISTRY=127.0.0.1:$("$support_dir/free-ports" 1)
-	"$KAVKA_BIN" registry serve -b "$BROKER" --listen "$REGISTRY" \
-		>"$BATS_FILE_TMPDIR/registry.log" 2>&1 3>&- &
-	export REGISTRY_PID=$! KAVKA_REGISTRY_URL=http://$REGISTRY
-	wait_for 60 curl -sf "$KAVKA_REGISTRY_URL/subjects"
+	registry_start
 }
 
 teardown_file()
@@ -170,12 +166,6 @@ session()
 	enter '\users create carol -p "${SECRET_1:?}"' 'not expanded'
 	enter '\users list'
 	[ "$(cat "state/kavka/console-history/$P")" = '\users list' ]
-}
-
-# on_terminal COMMAND...: what it prints there.
-on_terminal()
-{
-	script -qec "$(printf '%q ' "$@")" /dev/null </dev/null | tr -d '\r'
 }
 
 @test "consumer: only a terminal gets decoded records, and filters see the bytes" {

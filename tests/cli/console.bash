@@ -68,3 +68,20 @@ pastes()
 	terminal set-buffer "$1"
 	terminal paste-buffer -p
 }
+
+# on_terminal COMMAND...: what it prints there.
+on_terminal()
+{
+	script -qec "$(printf '%q ' "$@")" /dev/null </dev/null | tr -d '\r'
+}
+
+# For setup_file; teardown_file kills $REGISTRY_PID.
+# shellcheck disable=SC2154  # support_dir is of env.sh
+registry_start()
+{
+	REGISTRY=127.0.0.1:$("$support_dir/free-ports" 1)
+	"$KAVKA_BIN" registry serve -b "$BROKER" --listen "$REGISTRY" \
+		>"$BATS_FILE_TMPDIR/registry.log" 2>&1 3>&- &
+	export REGISTRY_PID=$! KAVKA_REGISTRY_URL=http://$REGISTRY
+	wait_for 60 curl -sf "$KAVKA_REGISTRY_URL/subjects"
+}

@@ -4,6 +4,7 @@
 #include "cmd/cli/command.h"
 #include "cmd/cli/help/opt_sections.h"
 #include "cmd/cli/verb.h"
+#include "cmd/cli/terminal/pager.h"
 
 #include "base/buf.h"
 #include "base/mem.h"
@@ -250,12 +251,9 @@ void help_write_as(struct out *out, const char *name, const struct command *c, u
 
 void help_page(const struct out *text)
 {
-	static const char script[] =
-		"if [ -n \"$PAGER\" ]; then eval \"$PAGER\"; "
-		"elif command -v less >/dev/null; then less -FRX; else cat; fi";
 	const struct subprocess_options options = {
 		.path = "/bin/sh",
-		.argv = (const char *[]){"sh", "-c", script, NULL},
+		.argv = (const char *[]){"sh", "-c", PAGER_SCRIPT, NULL},
 		.stdio = {SUBPROCESS_PIPE, STDOUT_FILENO, STDERR_FILENO},
 		.inherits_fds = true,
 	};

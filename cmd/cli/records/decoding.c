@@ -2,6 +2,7 @@
 
 #include "cmd/cli/confluent.h"
 #include "cmd/cli/records/console_props.h"
+#include "cmd/cli/terminal/interactive.h"
 
 #include "format/template.h"
 #include "schema/config.h"
@@ -74,7 +75,47 @@ static int decoding_init_formatter(struct decoding *d, const struct decoding_opt
 			return err->code;
 		f->kind = FORMAT_TEMPLATE;
 	}
-	return formatter_use_csv(f, &args->csv, &d->registry, err);
+	return 0;
+}
+
+/* Sets the format auto for the parts that have none. Returns whether it has changed `args`. */
+static bool decoding_add_auto(struct decoding *d, const struct registry_env *env,
+			      struct registry_args *args)
+{
+	struct formatter *f = &d->formatter;
+	bool adds_key = !serde_format(args, SERDE_KEY) && f->key_as == AS_BYTES;
+	bool adds_value = !serde_format(args, SERDE_VALUE) && f->value_as == AS_BYTES;
+
+	if (args->ignores_registry || !config_names_registry(args, env, &d->props, &f->scratch))
+		return false;
+	if (adds_key)
+		args->key_format = SERDE_AUTO;
+	if (adds_value)
+		args->value_format = SERDE_AUTO;
+	return adds_key || adds_value;
+}
+
+static void decoding_extend_display(struct decoding *d, const struct decoding_options *o,
+				    const struct registry_env *env)
+{
+	struct formatter *f = &d->formatter;
+	struct err ignored = {0};
+
+	if (!interactive_stdout() ||
+	    (f->kind != FORMAT_DEFAULT && f->kind != FORMAT_TABLE && f->kind != FORMAT_TEMPLATE))
+		return;
+	d->display_registry = d->registry;
+	/* Decoding was not requested, so unusable registry settings are no error. */
+	if (o->automatic == DECODING_AUTO_DISPLAY &&
+	    decoding_add_auto(d, env, &d->display_registry) &&
+	    serde_new(&d->display_serde, &d->display_registry, env, &d->props, &ignored) == 0)
+		f->serde = d->display_serde;
+	if (interactive_stderr() && !d->registry.ignores_registry)
+		d->hint = (struct format_hint){
+			.run = o->run,
+			.has_registry =
+				config_names_registry(&d->registry, env, &d->props, &f->scratch),
+		};
 }
 
 int decoding_init(struct decoding *d, const struct decoding_options *options, struct err *err)
@@ -96,12 +137,25 @@ int decoding_init(struct decoding *d, const struct decoding_options *options, st
 	rc = decoding_init_formatter(d, options, err);
 	if (rc < 0)
 		return rc;
+	if (options->automatic == DECODING_AUTO_ALL) {
+		decoding_add_auto(d, &env, &d->registry);
+		d->registry.raw_on_error = true;
+		d->registry.is_readable |= f->kind != FORMAT_JSON && f->kind != FORMAT_CSV;
+	}
+	rc = formatter_use_csv(f, &options->formatter->csv, &d->registry, err);
+	if (rc < 0)
+		return rc;
 	console_props_check_formatter(&d->props, f, &d->registry,
 				      selection && (selection->jq || selection->key));
 	rc = serde_new(&d->serde, &d->registry, &env, &d->props, err);
 	f->serde = d->serde;
-	if (rc < 0 || !selection)
+	if (rc < 0)
 		return rc;
+	serde_set_outage_policy(d->serde, options->outage_policy);
+	if (options->automatic == DECODING_AUTO_HINT || options->automatic == DECODING_AUTO_DISPLAY)
+		decoding_extend_display(d, options, &env);
+	if (!selection)
+		return 0;
 	d->selection = (struct selector_options){
 		.key = selection->key,
 		.key_format = d->registry.key_format,
@@ -111,9 +165,9 @@ int decoding_init(struct decoding *d, const struct decoding_options *options, st
 		.has_header_count = selection->has_headers.count,
 		.grep_headers = selection->grep_headers.items,
 		.grep_header_count = selection->grep_headers.count,
-		.greps_decoded = d->registry.is_readable || options->greps_decoded,
+		.greps_decoded = d->registry.is_readable || options->automatic == DECODING_AUTO_ALL,
 		.jq = {.expression = selection->jq,
-		       .serde = f->serde,
+		       .serde = d->serde,
 		       .key_as = f->key_as,
 		       .value_as = f->value_as,
 		       .is_stored = options->is_stored,
@@ -122,27 +176,11 @@ int decoding_init(struct decoding *d, const struct decoding_options *options, st
 	return selector_new(&d->selector, &d->selection, err);
 }
 
-void decoding_extend_display(struct decoding *d, const struct decoding_options *options)
+int decoding_print(struct decoding *d, const struct record_view *v, struct err *err)
 {
-	struct registry_env env = registry_env_of(options->cluster);
-	struct formatter *f = &d->formatter;
-	bool adds_key = !serde_has(d->serde, SERDE_KEY) && f->key_as == AS_BYTES;
-	bool adds_value = !serde_has(d->serde, SERDE_VALUE) && f->value_as == AS_BYTES;
-	struct err ignored = {0};
+	int rc = d->hint.run ? format_hint_check(&d->hint, &d->formatter, v, err) : 0;
 
-	if ((!adds_key && !adds_value) || d->registry.ignores_registry ||
-	    !config_names_registry(&d->registry, &env, &d->props, &f->scratch))
-		return;
-	if (options->is_interrupted)
-		env.is_interrupted = options->is_interrupted;
-	d->display_registry = d->registry;
-	if (adds_key)
-		d->display_registry.key_format = SERDE_AUTO;
-	if (adds_value)
-		d->display_registry.value_format = SERDE_AUTO;
-	/* Decoding was not requested, so unusable registry settings are no error. */
-	if (serde_new(&d->display_serde, &d->display_registry, &env, &d->props, &ignored) == 0)
-		f->serde = d->display_serde;
+	return rc < 0 ? rc : formatter_print(&d->formatter, v, err);
 }
 
 int decoding_restart(struct decoding *d, struct err *err)

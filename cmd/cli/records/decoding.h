@@ -8,13 +8,14 @@
  *
  *	rc = decoding_init(&d, &options, &err);
  *	count = selector_run(d.selector, &view, &results, &err);
- *	rc = formatter_print(&d.formatter, &results[i], &err);
+ *	rc = decoding_print(&d, &results[i], &err);
  *	decoding_fini(&d);
  *
- * The selector and the formatter share one decoder, so --key and --jq see what would be printed. */
+ * The selector and the formatter share one decoder, so --key and --jq see what a pipe gets. */
 #ifndef KAVKA_CMD_CLI_RECORDS_DECODING_H
 #define KAVKA_CMD_CLI_RECORDS_DECODING_H
 
+#include "cmd/cli/records/format_hint.h"
 #include "cmd/cli/records/formatter_opts.h"
 #include "cmd/cli/records/registry_opts.h"
 #include "cmd/cli/records/selection_opts.h"
@@ -22,14 +23,28 @@
 #include "format/formatter.h"
 #include "selector/selector.h"
 
+/* What happens to a key or value that has a schema id, but was given no format. */
+enum decoding_auto {
+	DECODING_AUTO_NONE,
+	/* At a terminal, text and tables get a note that names the options to read them with. */
+	DECODING_AUTO_HINT,
+	/* They are also decoded there, if a registry is configured. The selector still sees the
+	 * bytes: what a consumer commits must not depend on its terminal. */
+	DECODING_AUTO_DISPLAY,
+	/* Always decoded, for the selector too, and except in JSON and CSV as with --readable. */
+	DECODING_AUTO_ALL,
+};
+
 struct decoding_options {
+	enum decoding_auto automatic;
+	enum outage_policy outage_policy;
+	const struct run *run;              /* for the note */
 	const struct cluster_args *cluster; /* whose settings may name a registry */
 	const struct registry_args *registry;
 	const struct selection_args *selection; /* NULL: all records */
 	const struct formatter_args *formatter;
 	const char *output;           /* one of FORMATTER_OUTPUT_WORDS; NULL: text */
 	bool prints_key;              /* the default of print.key */
-	bool greps_decoded;           /* as with --readable */
 	bool is_stored;               /* the results go to a topic; see struct jq_options */
 	bool (*is_interrupted)(void); /* NULL: signals_came() */
 
@@ -48,6 +63,7 @@ struct decoding {
 	struct selector_options selection;
 	struct serde *serde, *display_serde;
 	struct registry_args display_registry;
+	struct format_hint hint;
 };
 
 /* `d` must be zeroed, and borrows what the options point to. Warns about formatter properties
@@ -58,9 +74,8 @@ MUST_USE int decoding_init(struct decoding *d, const struct decoding_options *op
 /* Also after a failed decoding_init(), or without one. */
 void decoding_fini(struct decoding *d);
 
-/* After decoding_init(): if a registry is configured, the formatter also decodes the keys and
- * values that have a schema id but no format. The selector still sees their bytes. */
-void decoding_extend_display(struct decoding *d, const struct decoding_options *options);
+/* formatter_print(), after the note of DECODING_AUTO_HINT if that is due. */
+MUST_USE int decoding_print(struct decoding *d, const struct record_view *v, struct err *err);
 
 /* Replaces the selector, which cannot run again once it was interrupted. */
 MUST_USE int decoding_restart(struct decoding *d, struct err *err);

@@ -4,8 +4,10 @@
 
 #include "base/clock.h"
 
+#include <ctype.h>
 #include <fnmatch.h>
 #include <inttypes.h>
+#include <stdlib.h>
 
 #define YEAR_2000_MS INT64_C(946684800000)
 #define YEAR_2100_MS INT64_C(4102444800000)
@@ -73,4 +75,16 @@ int place_opt_parse_prompt(struct arena *a, const char *text, int64_t now_ms, st
 		*note = arena_printf(a, "%s is read as an offset; for a time, write @%s", text,
 				     text);
 	return rc;
+}
+
+bool address_parse(const char *text, struct address *out)
+{
+	char *end;
+	int64_t partition = strtoll(text, &end, 10);
+
+	if (!isdigit((unsigned char)*text) || partition > INT32_MAX || *end != '@' ||
+	    !isdigit((unsigned char)end[1]))
+		return false;
+	*out = (struct address){(int32_t)partition, strtoll(end + 1, &end, 10)};
+	return !*end && out->offset < INT64_MAX;
 }

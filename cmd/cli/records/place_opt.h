@@ -27,4 +27,12 @@ MUST_USE int place_opt_parse_prompt(struct arena *a, const char *text, int64_t n
  * `option` is the one that takes @TIME. */
 void place_opt_warn_of_time(const struct run *run, const char *option, int64_t offset);
 
+/* PARTITION@OFFSET, as the console shows it. */
+struct address {
+	int32_t partition;
+	int64_t offset;
+};
+
+bool address_parse(const char *text, struct address *out);
+
 #endif

@@ -35,7 +35,7 @@ static bool is_special(const char *at, char quote)
 }
 
 /* Unquotes the word at w->end into `to`, and advances w->end. Returns the word's length. */
-static size_t shell_words_read(struct shell_words *w, char *to)
+static size_t shell_words_read(struct shell_words *w, bool keeps_backslashes, char *to)
 {
 	const char *at = w->end;
 	size_t len = 0;
@@ -51,6 +51,8 @@ static size_t shell_words_read(struct shell_words *w, char *to)
 		} else if (is_escape && at[1] == '\n') {
 			at++;
 		} else if (is_escape && at[1] && (!quote || strchr("\"\\$`", at[1]))) {
+			if (keeps_backslashes && !quote)
+				to[len++] = *at;
 			to[len++] = *++at;
 		} else {
 			if (!w->special && is_special(at, quote))
@@ -106,10 +108,12 @@ static struct shell_words shell_words_of(struct arena *arena, const char *text, 
 	char *to = arena_alloc(arena, strlen(text) + 1);
 
 	w.is_json = arena_array(arena, strlen(text) / 2 + 2, sizeof(*w.is_json));
+	w.typed = arena_array(arena, strlen(text) / 2 + 2, sizeof(*w.typed));
 	w.current = w.end = text;
 	shell_words_skip(&w);
 	while (*w.end && !strchr("|&", *w.end)) {
 		size_t json_len = keeps_json ? json_word_len(w.end) : 0;
+		const char *start = w.end;
 
 		w.is_json[w.count] = json_len > 0;
 		if (json_len > 0) {
@@ -117,8 +121,9 @@ static struct shell_words shell_words_of(struct arena *arena, const char *text, 
 			w.end += json_len;
 		} else {
 			w.items[w.count++] = to;
-			to += shell_words_read(&w, to) + 1;
+			to += shell_words_read(&w, false, to) + 1;
 		}
+		w.typed[w.count - 1] = (struct str){start, (size_t)(w.end - start)};
 		shell_words_skip(&w);
 	}
 	return w;
@@ -132,6 +137,15 @@ struct shell_words shell_words_split(struct arena *arena, const char *text)
 struct shell_words shell_words_split_json(struct arena *arena, const char *text)
 {
 	return shell_words_of(arena, text, true);
+}
+
+const char *shell_words_pattern(struct arena *arena, struct str typed)
+{
+	struct shell_words w = {.end = arena_strndup(arena, typed.data, typed.len)};
+	char *pattern = arena_alloc(arena, typed.len + 1);
+
+	shell_words_read(&w, true, pattern);
+	return pattern;
 }
 
 bool shell_words_is_incomplete(const char *text)

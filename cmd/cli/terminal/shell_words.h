@@ -9,6 +9,7 @@
 
 struct shell_words {
 	const char **items; /* ends with NULL */
+	struct str *typed;  /* for each item: its part of the text, with quotes */
 	bool *is_json;      /* for each item: shell_words_split_json() took it verbatim */
 	unsigned count;
 	const char *end;     /* in the text: an unquoted '|' or '&', or the terminator */
@@ -22,6 +23,8 @@ struct shell_words {
 struct shell_words shell_words_split(struct arena *arena, const char *text);
 /* The same, but a JSON object, an array or a "name":value fragment is one word, with its quotes. */
 struct shell_words shell_words_split_json(struct arena *arena, const char *text);
+/* Unquotes a word of `typed` as a regular expression: unquoted backslashes remain. */
+const char *shell_words_pattern(struct arena *arena, struct str typed);
 
 /* Whether a shell would read another line: after an open quote, a backslash or a '|'. */
 bool shell_words_is_incomplete(const char *text);

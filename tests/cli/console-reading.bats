@@ -1,0 +1,176 @@
+#!/usr/bin/env bats
+# Records are readable at a terminal, and what is shown can be searched and deleted.
+# bats file_tags=slow
+
+# shellcheck disable=SC2154,SC1003,SC2016  # support_dir is of env.sh; typed lines are literal
+load common
+load terminal
+load console
+
+setup_file()
+{
+	need tmux tmux
+	need kcat kcat
+	# shellcheck disable=SC2119
+	suite_start
+	registry_start
+}
+
+teardown_file()
+{
+	kill "$REGISTRY_PID"
+	suite_stop
+}
+
+# One record with an Avro key, and a decimal whose bytes read "12".
+avro_order()
+{
+	echo '{"type":"record","name":"K","fields":[{"name":"id","type":"int"}]}' >key.avsc
+	echo '{"type":"record","name":"V","fields":[{"name":"id","type":"int"},{"name":"sum",
+		"type":{"type":"bytes","logicalType":"decimal","precision":9,"scale":2}}]}' >value.avsc
+	k producer "$T" --key '{"id":7}' --key-schema key.avsc --value-schema value.avsc \
+		<<<'{"id":500,"sum":125.94}'
+	export KAVKA_BOOTSTRAP_SERVERS=$BROKER
+	LOG=$(find "$BATS_FILE_TMPDIR" -type d -name "$T-0")
+}
+
+@test "decoding: a terminal names the options, and pipes and JSON stay as they are" {
+	avro_order
+	k groups reset "$T" -t "$T" --to-earliest --execute
+	for line in "consumer $T --tail 1" "groups peek $T" ${LOG:+"cat $LOG"}; do
+		read -ra words <<<"$line"
+		set -- "$KAVKA_BIN" "${words[@]}"
+		run -0 on_terminal "$@" -f '%k %s\n'
+		read -ra named < <(grep -o -- '--.*readable' <<<"$output")
+		run -0 on_terminal "$@" -f '%k %s\n' "${named[@]}"
+		out_has '{"id":7} {"id":500,"sum":125.94}'
+		[[ $output != *--readable* && $(on_terminal "$@" -f '%o\n') != *--readable* ]]
+		"$@" 2>notes | cmp - <(got "$T")
+		[[ $(<notes) != *--readable* ]]
+		diff <(on_terminal "$@" --json | grep -E '^\{|readable') <("$@" --json)
+	done
+}
+
+@test "decoding: in every command, a filter for text matches or warns once" {
+	avro_order
+	avro_order
+	for line in "consumer $T -e" "copy $T $T-copy --offset beginning" ${LOG:+"cat $LOG"}; do
+		read -ra words <<<"$line"
+		for filter in '--jq=.id? > 100' --grep=500 '--key={"id":7}' --grep-key=7; do
+			for where in command on_terminal; do
+				run -0 "$where" "$KAVKA_BIN" "${words[@]}" "$filter"
+				[ "$(grep -c 'sees the stored bytes.*-format auto' <<<"$output")" = 1 ]
+			done
+			run -0 k consumer "$T" -eq "$filter" --{key,value}-format=auto --readable -f %o
+			out 01
+		done
+	done
+	run ! k wait --topic "$T" --records 1 --since 1h --timeout 20s --jq '.id > 100'
+	out_has 'sees the stored bytes'
+	for filter in '--grep=\xff' --grep=12 '--jq=$headers.a == "b.c"' '--jq=. == null'; do
+		run -0 k consumer "$T" -eq "$filter" -f %o
+		[[ $output != *warning* ]]
+	done
+}
+
+@test "producer: the prompt warns of plain text despite a subject" {
+	avro_order
+	console
+	enter "\\producer $T -K :" "$T-value has a schema*$T-key has a schema"
+	for line in "$T --value-format string" "$T --no-registry" "$T-other"; do
+		keys C-d
+		sees_like "*$P*)>"
+		enter "\\producer $line" 'Ctrl-D exits'
+		[[ $(screen) != *schema* ]]
+	done
+}
+
+@test "consumer: -f does not take an option for its format" {
+	put "$T" <<<tea
+	run --separate-stderr -0 k consumer "$T" -f --tail 10 -n 1
+	out tea
+	[ "$(k consumer "$T" --tail 1 -f --%s)" = --tea ]
+	[ "$(k consumer "$T" --tail 1 --format --tail)" = --tail ]
+}
+
+@test "console: shows and filters the readable form, and keeps a refused edit" {
+	avro_order
+	EDITOR='sed -i s/true/501/\;s/500/true/' console --grep '"sum": 125.94'
+	sees_like '*"sum":125.94}?1 match*'
+	enter '\edit 0@0' 'edit is kept*error'
+	enter '\edit' '0@1*{"id":501,"sum":125.94}'
+}
+
+@test "console: a tombstone has the stored key, unless two keys look alike" {
+	avro_order
+	sed -i 's/"K",/&"doc":"New.",/' key.avsc
+	"$KAVKA_BIN" registry register "$T-key" key.avsc
+	console
+	enter '\tombstone {"id":7}' '0@1*null'
+	cmp <(got "$T" -c 1 -f %k) <(got "$T" -o 1 -f %k)
+	k producer "$T" --key '{"id":7}' --key-schema key.avsc <<<new
+	printf '%s\n' '"a":1' a:2 0@0:3 keyless | put "$T" -K :
+	sees_like '*keyless*>'
+	for key in '{"id":7}' '"a"' 0@0; do
+		enter "\\tombstone $key" 'error: *address'
+	done
+	enter '\tombstone 0@6' 'has no key'
+	enter "\\tombstone '0@0'" '0@7 ?0@0? (null)'
+}
+
+@test "console: a filter ignores the spacing of JSON, and keeps backslashes" {
+	printf '%s\n' '{"a": "t a", "b": [1, 2]}' '{"a":"t a","b":[1,2]}' '{"a":"ta"}' | put "$T"
+	console --command-property fetch.max.wait.ms=10
+	for filter in '"a":"t a"' '"b": [1, 2]' "'\"a\": \"t.a'" '"b":\[\d' '--grep=\d\]'; do
+		enter "\\filter $filter"
+		enter '\tail' '0@0*0@1*2 matches'
+	done
+}
+
+@test "console: one row for each record, and the whole of it in color through the pager" {
+	jq -nc '{name: "日本\u009b", list: [range(150)]}' | put "$T"
+	unset NO_COLOR
+	PAGER='cat >paged' console
+	sees_like '*--oneline*>'
+	enter '\oneline' 'is on'
+	enter '\tail' '0@0*...?dev'
+	[ "$(terminal capture-pane -p | grep -c .)" = 3 ]
+	enter '\show 0@0'
+	wait_for 60 grep -x '    149' paged
+	grep -Fx $'  \e[34m"name"\e[0m: \e[32m"日本\\xc2\\x9b"\e[0m,' paged
+}
+
+@test "console: an answer stays on the screen, and the prompt counts what waits" {
+	put "$T" <<<wanted
+	console
+	enter '\show 0@0' wanted
+	seq 50 | put "$T"
+	sees_like '*0@18 18?Press Enter* (32 waiting, paused)>'
+	put "$T" <<<last
+	sees_like '* (33 waiting, paused)>'
+	terminal capture-pane -p | grep -F '> \show'
+	enter '' '0@19 19*0@51 last' "$P>"
+}
+
+@test "console: reading from a time merges the partitions, across batches and pages" {
+	k topics create "$T-b" --partitions 4 --wait
+	jq -nc '(now | floor * 1000 - 60000) as $start | range(1; 3001) |
+		{partition: (. % 3), timestamp: ($start + .), value: tostring}' |
+		k producer "$T-b" --input json
+	launch "$T-b" --since 1h --grep '00$'
+	sees_like '*waiting, paused)>'
+	keys Enter
+	sees_like '*30 matches*>'
+	diff <(screen | awk '/^.@/ { print $2 }') <(seq 100 100 3000)
+}
+
+@test "console: --read-only sends nothing, also through other commands" {
+	console --read-only
+	for line in q '{' '\send a' '\tombstone a' '\edit' '\begin'; do
+		enter "$line" 'nothing was sent' ' (read-only)>'
+	done
+	enter "\\topics delete $T --yes" refused
+	enter "\\group $T" refused
+	put "$T" <<<first
+	sees_like '*0@0 first*>'
+}
