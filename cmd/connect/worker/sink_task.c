@@ -18,6 +18,8 @@
 /* Failed attempts of start() after which the task is reported as FAILED, though it keeps
  * retrying. */
 #define START_ATTEMPTS_TO_FAIL 3
+/* How often an idle task commits: with group.protocol=consumer, offsets expire by their age. */
+#define RENEW_MS (INT64_C(3600) * 1000)
 
 struct sink_task {
 	struct worker_task *task;
@@ -44,6 +46,7 @@ struct sink_task {
 	bool needs_commit;
 	bool is_broken; /* records that were put may be lost: nothing more is committed */
 	int64_t committed_ms, checked_ms;
+	int64_t renew_ms; /* when to commit even without new records; wall clock */
 };
 
 /* ---- The consumer's callbacks ---------------------------------------------------------------- */
@@ -125,8 +128,11 @@ static int sink_commit(struct sink_task *sink, struct err *err)
 	struct err why = {0};
 
 	sink->committed_ms = clock_mono_ms();
-	if (!sink->needs_commit)
+	if (sink->renew_ms == 0)
+		sink->renew_ms = clock_wall_ms() + RENEW_MS;
+	if (!sink->needs_commit && clock_wall_ms() < sink->renew_ms)
 		return 0;
+	sink->renew_ms = clock_wall_ms() + RENEW_MS;
 
 	int rc = sink_flush(sink, err);
 

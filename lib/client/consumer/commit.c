@@ -3,15 +3,20 @@
 #include "client/consumer/consumer_int.h"
 #include "client/offsets.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
 
+static bool commit_send(struct consumer *k, bool with_unchanged);
 static void commit_prepare(struct call *call, int16_t version);
 static void commit_done(struct call *call);
 
 /* From this version on topics are named by id, so that a position in a deleted topic cannot become
  * the offset of a new one with the same name. */
 #define COMMIT_VERSION_IDS 10
+/* With a manual assignment or group.protocol=consumer, an offset expires by the time of its commit.
+ * So unchanged ones are committed again, after half of the shortest offsets.retention.minutes. */
+#define COMMIT_RENEW_MS 30000
 
 /* Gives the ids of the positions' topics in the order of offsets_commit(); NULL if one is not
  * known, and names must be used. */
@@ -77,6 +82,8 @@ static void commit_record(struct consumer *k, const struct position *positions, 
 
 void commit_start_timer(struct consumer *k)
 {
+	if (k->commit.renewed_ms == 0)
+		k->commit.renewed_ms = clock_wall_ms();
 	if (k->settings.auto_commit && !timer_is_pending(&k->commit.timer))
 		client_timer_start(k->client, &k->commit.timer,
 				   client_config_int(k->client->cfg, CC_AUTO_COMMIT_INTERVAL_MS));
@@ -85,12 +92,20 @@ void commit_start_timer(struct consumer *k)
 void commit_timer_fire(struct timer *t)
 {
 	struct consumer *k = CONTAINER_OF(t, struct consumer, commit.timer);
+	const int64_t now_ms = clock_wall_ms();
+	const bool renews = llabs(now_ms - k->commit.renewed_ms) >= COMMIT_RENEW_MS;
 
-	(void)commit_all(k);
+	if (commit_send(k, renews) && renews)
+		k->commit.renewed_ms = now_ms;
 	commit_start_timer(k);
 }
 
 bool commit_all(struct consumer *k)
+{
+	return commit_send(k, false);
+}
+
+static bool commit_send(struct consumer *k, bool with_unchanged)
 {
 	struct kpart *part;
 	size_t count = 0;
@@ -106,7 +121,8 @@ bool commit_all(struct consumer *k)
 	{
 		int64_t position = consumer_done_position(k, part);
 
-		if (!part_has_position(part) || position == part->committed || position < 0)
+		if (!part_has_position(part) || position < 0 ||
+		    (position == part->committed && !with_unchanged))
 			continue;
 		k->commit.positions[count++] = (struct position){
 			.topic = str_dup(&k->commit.arena, part->topic),

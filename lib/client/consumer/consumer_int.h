@@ -288,6 +288,7 @@ struct auto_commit {
 	size_t count;
 	struct uuid *topic_ids;
 	uint64_t reset_count; /* the consumer's, at the start */
+	int64_t renewed_ms;   /* when unchanged offsets were last included; wall clock */
 };
 
 enum consumer_mode { CONSUME_NONE, CONSUME_ASSIGNED, CONSUME_TOPICS, CONSUME_PATTERN };
