@@ -45,6 +45,7 @@ struct task_context {
 	struct data_schema_pool *pool;
 	uv_loop_t *loop;
 	bool is_exactly_once;
+	bool is_restarting; /* for stop(): start() follows, and resumes at the committed offsets */
 };
 
 /* The task configs of a connector. */

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/guard/guard.h"
+#include "client/producer/txn_expiry.h"
 #include "json/write.h"
 #include "schema/record_id.h"
 
@@ -61,6 +62,8 @@ static int sender_open(struct console *c, const char *transactional_id, struct e
 		rc = session_connect(c, CLIENT_PRODUCER, pairs, &s->connection, err);
 	if (rc == 0)
 		rc = producer_new(&s->producer, s->connection.client, &options, err);
+	if (rc == 0)
+		producer_resend_after_expiry(s->producer);
 	return rc;
 }
 

@@ -2,6 +2,7 @@
 #include "cmd/producer/producing.h"
 #include "cmd/producer/report.h"
 
+#include "client/producer/txn_expiry.h"
 #include "output/print.h"
 
 #include <inttypes.h>
@@ -14,6 +15,7 @@ int txns_before(struct producing *p, struct err *err)
 	if (!t->is_used || t->is_open)
 		return 0;
 	t->record_count = 0;
+	producer_resend_after_expiry(p->producer);
 	rc = producer_begin(p->producer, err);
 	t->is_open = rc == 0;
 	return rc;

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client/producer/txn_expiry.h"
 #include "client/transient.h"
 #include "cmd/connect/worker/topic_creation.h"
 #include "transfer/relay.h"
@@ -618,6 +619,42 @@ static int source_poll(struct source_task *source, struct err *err)
 	return 0;
 }
 
+static void source_stop_for_restart(struct source_task *source)
+{
+	struct worker_task *task = source->task;
+
+	task->context.is_restarting = true;
+	source->connector->stop(source->self);
+	task->context.is_restarting = false;
+	source->self = NULL;
+	for (size_t i = task->client_count; i > 0; i--) {
+		struct client *client = task->clients[i - 1].client;
+
+		if (client != source->store.own_client && client != source->admin)
+			task_close_client(task, client);
+	}
+}
+
+/* After the transactional id has expired, the connector continues from its committed offsets. The
+ * producer stays, since a new one would fence a successor. */
+static int source_restart(struct source_task *source, struct err *err)
+{
+	/* Neither call sends a request: the brokers have nothing of the failed transaction. */
+	int rc = producer_abort(source->producer, err);
+
+	if (rc == 0)
+		rc = producer_begin(source->producer, err);
+	if (rc < 0)
+		return rc;
+	source_stop_for_restart(source);
+	ledger_fini(&source->ledger);
+	ledger_init(&source->ledger, source->connector->source.has_independent_partitions);
+	offset_store_unload(&source->store);
+	source->has_records = source->is_past_checkpoint = source->is_commit_requested = false;
+	source->failure = *err = (struct err){0};
+	return source->connector->start(&source->self, &source->task->context, err);
+}
+
 static int source_loop(struct source_task *source, struct err *err)
 {
 	int rc = 0;
@@ -632,6 +669,8 @@ static int source_loop(struct source_task *source, struct err *err)
 		source_publish_active(source);
 		if (rc == 0)
 			rc = source_check(source, err);
+		if (rc < 0 && !source->task->is_stopping && producer_has_expired(source->producer))
+			rc = source_restart(source, err);
 	}
 	return rc;
 }

@@ -181,6 +181,7 @@ void produce_pump(struct producer *p)
 	p->is_pumping = true;
 	if (producer_stop(p)->code)
 		produce_fail_all(p);
+	txn_renew(p);
 	txn_enlist(p);
 	schedule_end_backoffs(p, now);
 	do {
@@ -320,6 +321,7 @@ void produce_report(struct pbatch *b, int rc, const struct err *err, int64_t bas
 	} else {
 		p->stats.acked_count += b->record_count;
 		p->trouble.code = 0;
+		p->txn.has_writes = true;
 	}
 	p->pending_count -= b->record_count;
 	p->stats.buffered_bytes -= b->raw_bytes;
@@ -547,6 +549,10 @@ static void produce_refused(struct producer *p, struct pbatch *b,
 				  r->current_leader.leader_id, r->current_leader.leader_epoch);
 	if (kafka_error_wants_metadata(code))
 		client_refresh(p->client);
+	if (txn_suspect_expiry(p, code)) {
+		b->attempt_count--;
+		return;
+	}
 	if (p->options.isolates_invalid && producer_error_blames_record(code) && !is_too_large) {
 		b = produce_isolate(p, b, r);
 		if (!b)

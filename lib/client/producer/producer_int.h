@@ -145,6 +145,15 @@ struct txn {
 	struct arena arena; /* of the request, and of `parts` */
 	struct ppart **parts;
 	size_t part_count;
+	/* see txn_expiry.h */
+	enum {
+		EXPIRY_NONE,
+		EXPIRY_DRAINING, /* the requests in flight */
+		EXPIRY_RENEWING, /* `call` is InitProducerId */
+		EXPIRY_HANDLED,  /* at most once for a transaction */
+	} expiry;
+	bool has_writes; /* a batch is acknowledged, or offsets were sent */
+	bool resends_after_expiry;
 };
 
 enum pid_state { PID_NONE, PID_ASKING, PID_READY, PID_WAIT /* for all in flight, then anew */ };
@@ -290,6 +299,11 @@ static inline bool txn_is_used(const struct producer *p)
 	return !str_is_null(p->txn.id);
 }
 
+static inline bool txn_awaits_renewal(const struct producer *p)
+{
+	return p->txn.expiry == EXPIRY_DRAINING || p->txn.expiry == EXPIRY_RENEWING;
+}
+
 /* May batches of the partition be sent? In version 2 their leader adds it to the transaction. */
 static inline bool txn_has(const struct producer *p, const struct ppart *part)
 {
@@ -298,6 +312,10 @@ static inline bool txn_has(const struct producer *p, const struct ppart *part)
 
 /* Asks for the partitions that have batches and are not in the transaction yet. */
 void txn_enlist(struct producer *p);
+/* Whether the error may mean that the id has expired. Batches then wait for txn_renew(). */
+bool txn_suspect_expiry(struct producer *p, int code);
+/* Initializes an expired id again, once no request is in flight. */
+void txn_renew(struct producer *p);
 /* A batch was not delivered. */
 void txn_batch_failed(struct producer *p, const struct err *err);
 void txn_fini(struct producer *p);

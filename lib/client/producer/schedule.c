@@ -84,7 +84,7 @@ static bool part_risks_split(const struct producer *p, struct ppart *part)
 /* The partition's next batch, unless ordering or the transaction holds it back. */
 static struct pbatch *part_sendable(struct producer *p, struct ppart *part)
 {
-	if (part->batch_count == part->in_flight_count)
+	if (part->batch_count == part->in_flight_count || txn_awaits_renewal(p))
 		return NULL;
 	/* A limit of one request keeps the order, so it also holds across a change of leader. */
 	if (part->in_flight_count > 0 && p->in_flight_max == 1)

@@ -10,6 +10,7 @@
  * uses a new epoch. Some errors, above all fencing, leave the producer unusable (`fatal`). */
 #define SAY_PLACE "client/txn"
 #include "client/producer/producer_int.h"
+#include "client/producer/txn_expiry.h"
 
 #include "base/mem.h"
 #include "base/say.h"
@@ -52,7 +53,7 @@ static void txn_fail(struct producer *p, const struct err *err, bool is_fatal)
 
 void txn_batch_failed(struct producer *p, const struct err *err)
 {
-	if (txn_is_used(p))
+	if (txn_is_used(p) && !producer_has_expired(p))
 		txn_fail(p, err, txn_is_fatal(err->kafka_error));
 }
 
@@ -132,26 +133,29 @@ static bool txn_lower_timeout(struct producer *p)
 	return false;
 }
 
+static struct call txn_init_call(const struct producer *p, struct init_producer_id_request *request)
+{
+	WIRE_INIT(init_producer_id_request, request);
+	request->transactional_id = p->txn.id;
+	request->transaction_timeout_ms = p->txn.timeout_ms;
+	request->producer_id = p->producer_id;
+	request->producer_epoch = p->producer_epoch;
+	return (struct call){
+		.target = TO_TXN(p->txn.id),
+		.api_key = API_INIT_PRODUCER_ID,
+		.request = request,
+		.version_min = p->producer_id < 0 ? 0 : TXN_RENEW_VERSION,
+	};
+}
+
 /* E_AGAIN: the timeout was refused, and has been lowered. */
 static int txn_init_producer_id(struct producer *p, struct err *err)
 {
 	struct init_producer_id_request request;
-	const struct init_producer_id_response *r;
-	struct call call = {
-		.target = TO_TXN(p->txn.id),
-		.api_key = API_INIT_PRODUCER_ID,
-		.request = &request,
-		.version_min = p->producer_id < 0 ? 0 : TXN_RENEW_VERSION,
-	};
-	int rc;
+	struct call call = txn_init_call(p, &request);
+	int rc = txn_call(p, &call, err);
+	const struct init_producer_id_response *r = call.response;
 
-	WIRE_INIT(init_producer_id_request, &request);
-	request.transactional_id = p->txn.id;
-	request.transaction_timeout_ms = p->txn.timeout_ms;
-	request.producer_id = p->producer_id;
-	request.producer_epoch = p->producer_epoch;
-	rc = txn_call(p, &call, err);
-	r = call.response;
 	if (rc == 0 && r->error_code == KERR_INVALID_TRANSACTION_TIMEOUT && txn_lower_timeout(p))
 		rc = E_AGAIN;
 	else if (rc == 0 && r->error_code)
@@ -183,6 +187,71 @@ static int txn_ask_epoch(struct producer *p, struct err *err)
 	return rc;
 }
 
+/* ---- An expired id ----------------------------------------------------------------------- */
+
+void producer_resend_after_expiry(struct producer *p)
+{
+	p->txn.resends_after_expiry = true;
+}
+
+bool producer_has_expired(const struct producer *p)
+{
+	return !p->fatal.code && p->txn.failed.kafka_error == KERR_INVALID_PRODUCER_ID_MAPPING;
+}
+
+bool txn_suspect_expiry(struct producer *p, int code)
+{
+	struct txn *t = &p->txn;
+
+	if (code != KERR_INVALID_PRODUCER_ID_MAPPING || !t->is_open || t->has_writes ||
+	    t->expiry == EXPIRY_HANDLED)
+		return false;
+	assert(t->expiry != EXPIRY_RENEWING);
+	t->expiry = EXPIRY_DRAINING;
+	return true;
+}
+
+static void txn_renewed(struct call *call)
+{
+	struct producer *p = call->owner;
+	struct txn *t = &p->txn;
+	const struct init_producer_id_response *r = call->response;
+	struct err why = {0};
+
+	err_set(&why, E_KAFKA, "transactional id %.*s has expired", STR(t->id));
+	why.kafka_error = KERR_INVALID_PRODUCER_ID_MAPPING;
+	t->expiry = EXPIRY_HANDLED;
+	if (call->rc < 0) {
+		txn_fail(p, &why, true);
+	} else if (r->error_code) {
+		(void)txn_refused(p, r->error_code, "renewing the expired", &why);
+		txn_fail(p, &why, true);
+	} else {
+		txn_take_epoch(p, r->producer_id, r->producer_epoch);
+		/* To the brokers this is a new transaction, without any earlier write. */
+		t->number++;
+		t->is_told = false;
+		if (t->has_writes || !t->resends_after_expiry)
+			txn_fail(p, &why, false);
+	}
+	call_fini(call);
+	schedule_all(p);
+	produce_pump(p);
+}
+
+void txn_renew(struct producer *p)
+{
+	struct txn *t = &p->txn;
+
+	if (t->expiry != EXPIRY_DRAINING || p->request_count > 0 || t->is_adding || p->fatal.code)
+		return;
+	t->expiry = EXPIRY_RENEWING;
+	t->call = txn_init_call(p, &p->pid_request);
+	t->call.done = txn_renewed;
+	t->call.owner = p;
+	client_request(p->client, &t->call);
+}
+
 /* ---- Partitions -------------------------------------------------------------------------- */
 
 static int txn_add_error(const struct add_partitions_to_txn_response *r)
@@ -211,7 +280,7 @@ static void txn_added(struct call *call)
 	t->is_told |= code == 0; /* also without a response: it may have taken effect */
 	if (call->rc < 0)
 		txn_fail(p, &call->err, false);
-	else if (code)
+	else if (code && !txn_suspect_expiry(p, code))
 		(void)txn_refused(p, code, "adding partitions to the transaction of", NULL);
 	for (size_t i = 0; call->rc == 0 && !code && i < t->part_count; i++)
 		t->parts[i]->txn_number = t->number;
@@ -247,7 +316,8 @@ void txn_enlist(struct producer *p)
 	struct ppart *part;
 	size_t count = 0;
 
-	if (!t->has_new_parts || !t->is_open || t->is_adding || producer_stop(p)->code)
+	if (!t->has_new_parts || !t->is_open || t->is_adding || producer_stop(p)->code ||
+	    txn_awaits_renewal(p))
 		return;
 	t->has_new_parts = false;
 	LIST_FOREACH (&p->active, part, struct ppart, active)
@@ -411,7 +481,8 @@ int producer_begin(struct producer *p, struct err *err)
 	if (rc < 0)
 		return rc;
 	t->is_open = true;
-	t->is_told = t->is_in_doubt = false;
+	t->is_told = t->is_in_doubt = t->has_writes = false;
+	t->expiry = EXPIRY_NONE;
 	t->number++;
 	return 0;
 }
@@ -424,7 +495,7 @@ int producer_send_offsets(struct producer *p, const struct producer_group *group
 	assert(p->txn.is_open);
 	if (rc < 0 || count == 0)
 		return rc;
-	p->txn.is_told = true;
+	p->txn.is_told = p->txn.has_writes = true;
 	if (p->txn.version < TXN_V2)
 		rc = txn_add_group(p, group->id, err);
 	return rc < 0 ? rc : txn_commit_offsets(p, group, positions, count, err);
@@ -529,7 +600,7 @@ static bool txn_is_quiet(void *ctx)
 {
 	const struct producer *p = ctx;
 
-	return p->request_count == 0 && !p->txn.is_adding;
+	return p->request_count == 0 && !p->txn.is_adding && p->txn.expiry != EXPIRY_RENEWING;
 }
 
 int producer_abort(struct producer *p, struct err *err)
@@ -553,7 +624,7 @@ int producer_abort(struct producer *p, struct err *err)
 
 void txn_fini(struct producer *p)
 {
-	if (p->txn.is_adding)
+	if (p->txn.is_adding || p->txn.expiry == EXPIRY_RENEWING)
 		client_cancel(&p->txn.call);
 	arena_fini(&p->txn.arena);
 }

@@ -212,7 +212,8 @@ static void cdc_stop(void *self)
 
 	cdc_disconnect(source);
 	cdc_signal_topic_close(source);
-	if (source->owns_slot && connect_config_bool(source->config.keys, "slot.drop.on.stop") &&
+	if (source->owns_slot && !source->context->is_restarting &&
+	    connect_config_bool(source->config.keys, "slot.drop.on.stop") &&
 	    cdc_slot_drop(source, &err) < 0)
 		say_warn("%s: cannot drop the slot %s: %s", source->context->connector_name,
 			 source->config.slot, err_message(&err));

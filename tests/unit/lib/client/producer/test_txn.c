@@ -10,6 +10,7 @@
 #include "unit/lib/client/mock.h"
 
 #include "client/producer/producer.h"
+#include "client/producer/txn_expiry.h"
 
 struct fixture {
 	struct mock m;
@@ -231,7 +232,7 @@ static void errors_are_fatal_or_end_with_an_abort(void **state)
 		bool is_fatal;
 	} rows[] = {
 		{API_PRODUCE, KERR_PRODUCER_FENCED, true},
-		{API_PRODUCE, KERR_INVALID_PRODUCER_ID_MAPPING, true},
+		{API_END_TXN, KERR_INVALID_PRODUCER_ID_MAPPING, true},
 		{API_PRODUCE, KERR_INVALID_PRODUCER_EPOCH, false},
 		{API_PRODUCE, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER, false},
 		{API_PRODUCE, KERR_TOPIC_AUTHORIZATION_FAILED, false},
@@ -257,6 +258,71 @@ static void errors_are_fatal_or_end_with_an_abort(void **state)
 		assert_int_equal(send_to(&f, 0), 0);
 		assert_int_equal(producer_commit(f.p, &f.err), E_KAFKA);
 		assert_int_equal(producer_abort(f.p, &f.err), rows[i].is_fatal ? E_KAFKA : 0);
+		teardown(&f);
+	}
+}
+
+/* The next transaction finds that the coordinator has forgotten the id. */
+static void setup_expired(struct fixture *f, int16_t version, int refusal_count)
+{
+	const int api_key = version == 2 ? API_PRODUCE : API_ADD_PARTITIONS_TO_TXN;
+
+	setup(f, version, "retries=1");
+	begin(f);
+	assert_int_equal(send_to(f, 0), 0);
+	commit(f);
+	fail_once(f, api_key, KERR_INVALID_PRODUCER_ID_MAPPING);
+	f->m.scripts[api_key].count = refusal_count;
+	begin(f);
+}
+
+static void an_expired_id_is_renewed_with_its_old_epoch(void **state UNUSED)
+{
+	for (int i = 0; i < 4; i++) {
+		const bool resends = i % 2;
+		struct fixture f;
+
+		setup_expired(&f, (int16_t)(1 + i / 2), 1);
+		if (resends)
+			producer_resend_after_expiry(f.p);
+		assert_int_equal(send_to(&f, 0), 0);
+		if (!resends) {
+			assert_int_equal(producer_commit(f.p, &f.err), E_KAFKA);
+			assert_true(producer_has_expired(f.p));
+			abort_it(&f);
+			begin(&f);
+			assert_int_equal(send_to(&f, 0), 0);
+		}
+		commit(&f);
+		assert_non_null(strstr(f.m.txn_story, "renew"));
+		assert_int_equal(f.m.asked[API_INIT_PRODUCER_ID], 2);
+		assert_int_equal(f.m.parts[0].end_offset, 2);
+		teardown(&f);
+	}
+}
+
+static void expiry_is_fatal_with_a_successor_after_a_write_or_twice(void **state UNUSED)
+{
+	enum { SUCCESSOR, WRITE, TWICE };
+	static const int refusal_counts[] = {[SUCCESSOR] = 1, [WRITE] = 0, [TWICE] = 2};
+
+	for (int i = SUCCESSOR; i <= TWICE; i++) {
+		struct fixture f;
+
+		setup_expired(&f, 2, refusal_counts[i]);
+		producer_resend_after_expiry(f.p);
+		if (i == SUCCESSOR)
+			fail_once(&f, API_INIT_PRODUCER_ID, KERR_PRODUCER_FENCED);
+		if (i == WRITE) {
+			assert_int_equal(send_to(&f, 1), 0);
+			assert_int_equal(producer_flush(f.p, -1, NULL), 0);
+			fail_once(&f, API_PRODUCE, KERR_INVALID_PRODUCER_ID_MAPPING);
+		}
+		assert_int_equal(send_to(&f, 0), 0);
+		assert_int_equal(producer_commit(f.p, &f.err), E_KAFKA);
+		assert_false(producer_has_expired(f.p));
+		assert_int_equal(producer_abort(f.p, &f.err), E_KAFKA);
+		assert_int_equal(f.m.asked[API_INIT_PRODUCER_ID], i == WRITE ? 1 : 2);
 		teardown(&f);
 	}
 }
@@ -372,6 +438,8 @@ int main(void)
 		cmocka_unit_test(what_passes_is_asked_again),
 		cmocka_unit_test(a_leader_that_waits_for_the_last_end_uses_up_no_retries),
 		cmocka_unit_test(errors_are_fatal_or_end_with_an_abort),
+		cmocka_unit_test(an_expired_id_is_renewed_with_its_old_epoch),
+		cmocka_unit_test(expiry_is_fatal_with_a_successor_after_a_write_or_twice),
 		cmocka_unit_test(a_commit_without_an_answer_is_sent_again),
 		cmocka_unit_test(an_abort_tells_if_the_commit_was_done),
 		cmocka_unit_test(a_commit_that_is_fenced_after_a_lost_response_is_in_doubt),
