@@ -6,6 +6,7 @@
 #include "base/host_port.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "tls/tls_renewal.h"
 #include "client/config/login.h"
 
 #include <stdio.h>
@@ -89,10 +90,12 @@ bool client_verifies_certificates(const struct client_config *cfg)
 	return strcasecmp(client_config_str(cfg, CC_SSL_VERIFICATION), "false") != 0;
 }
 
-int client_tls_context(const struct client_config *cfg, struct tls_context **out, struct err *err)
+static struct tls_options client_tls_options(const void *config)
 {
+	const struct client_config *cfg = config;
 	const char *check = client_config_str(cfg, CC_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM);
-	struct tls_options o = {
+
+	return (struct tls_options){
 		.keystore_type = client_config_str(cfg, CC_SSL_KEYSTORE_TYPE),
 		.keystore_location = client_config_str(cfg, CC_SSL_KEYSTORE_LOCATION),
 		.keystore_password = client_config_str(cfg, CC_SSL_KEYSTORE_PASSWORD),
@@ -111,8 +114,11 @@ int client_tls_context(const struct client_config *cfg, struct tls_context **out
 		.verify_host = tls_algorithm_verifies_host(check),
 		.accepts_any_server = !client_verifies_certificates(cfg),
 	};
+}
 
-	return tls_context_new(out, &o, err);
+int client_tls_context(const struct client_config *cfg, struct tls_context **out, struct err *err)
+{
+	return tls_context_new_renewing(out, client_tls_options, cfg, err);
 }
 
 int client_kerberos(const struct client_config *cfg, struct kerberos_login *l, struct err *err)

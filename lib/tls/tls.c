@@ -90,6 +90,7 @@ void tls_context_unref(struct tls_context *ctx)
 {
 	if (!ctx || atomic_fetch_sub(&ctx->ref_count, 1) > 1)
 		return;
+	tls_renewal_free(ctx->renewal);
 	SSL_CTX_free(ctx->ssl_ctx);
 	X509_STORE_free(ctx->first_anchors);
 	BIO_meth_free(ctx->socket_method);

@@ -30,7 +30,7 @@ const char *tls_name_text(struct arena *arena, const X509_NAME *name)
 	return tls_bio_text(arena, bio);
 }
 
-static int64_t time_s(const ASN1_TIME *time)
+int64_t tls_time_s(const ASN1_TIME *time)
 {
 	struct tm tm;
 
@@ -100,8 +100,8 @@ static struct tls_cert cert_inspect(const X509 *cert, struct arena *arena)
 		.subject = tls_name_text(arena, X509_get_subject_name(cert)),
 		.issuer = tls_name_text(arena, X509_get_issuer_name(cert)),
 		.names = tls_alt_names_text(arena, cert),
-		.not_before_s = time_s(X509_get0_notBefore(cert)),
-		.not_after_s = time_s(X509_get0_notAfter(cert)),
+		.not_before_s = tls_time_s(X509_get0_notBefore(cert)),
+		.not_after_s = tls_time_s(X509_get0_notAfter(cert)),
 	};
 }
 

@@ -36,7 +36,15 @@ struct tls_context {
 	bool verify_host;
 	bool has_default_truststore; /* from -Djavax.net.ssl.trustStore */
 	X509_STORE *first_anchors;   /* that store, if ssl_ctx has the system's CAs as a fallback */
+	struct tls_renewal *renewal; /* NULL: its files are read only once */
 };
+
+/* The context for the next session of one with a `renewal`. Borrowed until the next call. */
+struct tls_context *tls_renewal_refresh(struct tls_context *ctx);
+void tls_renewal_free(struct tls_renewal *r);
+
+/* Seconds since 1970; 0 if it is malformed. */
+int64_t tls_time_s(const ASN1_TIME *time);
 
 /* X509_verify_cert() for a context (`data`), whose first_anchors are tried first. */
 int tls_verify_chain(X509_STORE_CTX *chain, void *data);

@@ -129,6 +129,8 @@ int tls_session_new(struct tls_session **out, struct tls_context *ctx, int fd,
 {
 	struct tls_session *s = xcalloc(1, sizeof(*s));
 
+	if (ctx->renewal)
+		ctx = tls_renewal_refresh(ctx);
 	ERR_clear_error();
 	s->ssl = SSL_new(ctx->ssl_ctx);
 	if (!s->ssl || !session_socket(s, ctx, fd)) {

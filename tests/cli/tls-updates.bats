@@ -525,3 +525,33 @@ break_nodes()
 	run timeout 60 "$KAVKA_BIN" doctor -b "127.0.0.1:$TLS_PORT" --command-config client
 	[[ $output == *'client certificate is missing'* ]]
 }
+
+@test "tls: a running client reads a renewed certificate, and keeps the old one until then" {
+	# delivers COUNT CLIENT: after the broker has restarted, and trusts only this certificate.
+	delivers()
+	{
+		stop
+		cp "$2.crt" trusted.crt
+		start --override "listener.name.ssl.ssl.truststore.location=$PWD/trusted.crt"
+		echo "$1" >input
+		timeout 60 "$KAVKA_BIN" consumer t -b "127.0.0.1:$ADMIN_PORT" --from-beginning -n "$1"
+	}
+
+	certificate next /CN=next DNS:a
+	cp server.key client.key
+	cp server.crt client.crt
+	printf '%s\n' security.protocol=SSL ssl.ca.location=server.crt ssl.key.location=client.key \
+		ssl.certificate.location=client.crt ssl.endpoint.identification.algorithm= >client
+	start
+	"$KAVKA_BIN" topics create t --wait -b "127.0.0.1:$ADMIN_PORT"
+	mkfifo input
+	"$KAVKA_BIN" producer t -b "127.0.0.1:$TLS_PORT" --command-config client <>input 2>said 3>&- &
+	NODES+=($!)
+	echo 1 >input
+	timeout 60 "$KAVKA_BIN" consumer t -b "127.0.0.1:$ADMIN_PORT" --from-beginning -n 1
+	mv next.key client.key
+	delivers 2 server
+	cp next.crt client.crt
+	delivers 3 next
+	[ "$(grep -c "keeping the previous TLS certificates" said)" = 1 ]
+}
