@@ -8,10 +8,11 @@
 /* How long an unavailable coordinator delays a run that needs it only to commit. */
 #define COORDINATOR_PATIENCE_MS 5000
 
-/* Adds the offsets between the group's and the starts, as far as the logs still have them. */
+/* Adds the offsets between the group's and the starts, as far as the logs still have them: to
+ * `skipped` where the start is later, and with --exec to *repeated_count where it is earlier. */
 static int commit_gaps_count(struct consuming *k, struct admin_batch *batch,
 			     const struct position *starts, size_t count, struct skipped *skipped,
-			     struct err *err)
+			     int64_t *repeated_count, struct err *err)
 {
 	const struct group_query query = {.with_offsets = true,
 					  .partitions = starts,
@@ -26,11 +27,13 @@ static int commit_gaps_count(struct consuming *k, struct admin_batch *batch,
 		const struct position *old = group_view_offset(&group, p->topic, p->partition);
 		int64_t start = p->offset == OFFSET_END ? BOUNDS_NO_END : p->offset;
 
-		if (old && old->offset >= 0 && old->offset < start)
+		if (!old || old->offset < 0 || p->error || start < OFFSET_BEGINNING)
+			continue;
+		if (old->offset < start || (old->offset > start && k->args->exec))
 			gaps[gap_count++] = (struct bounds){.topic = p->topic,
 							    .partition = p->partition,
-							    .start_offset = old->offset,
-							    .end_offset = start};
+							    .start_offset = MIN(old->offset, start),
+							    .end_offset = MAX(old->offset, start)};
 	}
 	if (gap_count > 0)
 		rc = bounds_list_logs(batch, k->range.read_committed, gaps, gap_count, err);
@@ -40,41 +43,58 @@ static int commit_gaps_count(struct consuming *k, struct admin_batch *batch,
 
 		if (b->error || first >= end)
 			continue;
+		if (b->end_offset == group_view_offset(&group, b->topic, b->partition)->offset) {
+			*repeated_count += end - first;
+			continue;
+		}
 		skipped->count += end - first;
 		skipped_set_start(skipped, b->topic, b->partition, b->start_offset);
 	}
 	return rc;
 }
 
-static bool starts_may_skip(const struct position *starts, size_t count)
+static bool starts_need_check(const struct consuming *k, const struct position *starts,
+			      size_t count)
 {
-	for (size_t i = 0; i < count; i++)
-		if (starts[i].offset > 0 || starts[i].offset == OFFSET_END)
+	for (const struct position *p = starts; p < starts + count; p++) {
+		if (p->offset > 0 || p->offset == OFFSET_END)
 			return true;
+		if (k->args->exec && (p->offset == 0 || p->offset == OFFSET_BEGINNING))
+			return true;
+	}
 	return false;
 }
 
 int commit_gaps_check_starts(void *ctx, const struct position *parts, size_t count, struct err *err)
 {
 	struct consuming *k = ctx;
+	const char *option = k->args->since ? "--since" : "--offset";
 	struct skipped skipped = {0};
+	int64_t repeated_count = 0;
 	struct admin_batch batch;
 	struct err why = {0};
 
-	if (!k->plan.group || !k->plan.commits || !starts_may_skip(parts, count))
+	if (!k->plan.group || !k->plan.commits || !starts_need_check(k, parts, count))
 		return 0;
 	admin_batch_init(&batch, k->connection.client, true);
 
-	int rc = commit_gaps_count(k, &batch, parts, count, &skipped, &why);
+	int rc = commit_gaps_count(k, &batch, parts, count, &skipped, &repeated_count, &why);
 
 	if (skipped.count > 0) {
 		progress_hide(&k->progress);
 		output_warn(k->run,
 			    "%s moves group '%s' past up to %" PRId64 " unread record%s "
 			    "(--no-commit prevents that); its offsets were %s",
-			    k->args->since ? "--since" : "--offset", k->plan.group, skipped.count,
-			    skipped.count == 1 ? "" : "s",
+			    option, k->plan.group, skipped.count, skipped.count == 1 ? "" : "s",
 			    skipped_starts_text(&skipped, &batch.arena));
+	}
+	if (repeated_count > 0) {
+		progress_hide(&k->progress);
+		output_warn(k->run,
+			    "%s repeats the command for up to %" PRId64 " record%s that group '%s' "
+			    "has committed; without it, the job resumes (--from-beginning applies "
+			    "only to a new group)",
+			    option, repeated_count, repeated_count == 1 ? "" : "s", k->plan.group);
 	}
 	admin_batch_fini(&batch);
 	skipped_fini(&skipped);

@@ -1,5 +1,6 @@
 /* Reports the records that a run commits without printing them. A start position after the group's
- * offsets causes a warning. A filter causes a note, since a group may use it on every run. */
+ * offsets causes a warning. A filter causes a note, since a group may use it on every run.
+ * With --exec, a start position before the offsets causes a warning too. */
 #ifndef KAVKA_CMD_CONSUMER_COMMIT_GAPS_H
 #define KAVKA_CMD_CONSUMER_COMMIT_GAPS_H
 

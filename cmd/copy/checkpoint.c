@@ -280,7 +280,7 @@ static void part_decode(struct copy_part *part, struct position *at)
 	const struct copy_topic *t = part->topic;
 
 	(void)retention_decode(at, text_before(t->origin, '/'), t->id);
-	part->committed_last = history_parse(at, &part->committed_caught_up_ms);
+	history_parse(part, at);
 	if (stamp_layout(t, at->metadata) < 0)
 		part->committed_last = (struct last_record){0};
 }
@@ -498,8 +498,7 @@ int checkpoint_recall(struct copying *c, struct err *err)
 	size_t count;
 	int rc;
 
-	/* Dead letters have no layout, and no one target to check. */
-	if (c->plan_count == 0 || c->options.to_origin)
+	if (c->plan_count == 0)
 		return 0;
 	c->had_offsets = false;
 	arena_init(&arena);
@@ -512,9 +511,14 @@ int checkpoint_recall(struct copying *c, struct err *err)
 
 		if (!part)
 			continue;
-		c->had_offsets |= at[i].offset >= 0;
 		layout = MAX(stamp_layout(part->topic, at[i].metadata),
 			     translated_layout(c, part->topic, &at[i]));
+		if (layout >= 0)
+			resume_inspect(c, part, at[i].offset);
+		/* Dead letters have no layout, and no one target to check. */
+		if (c->options.to_origin)
+			continue;
+		c->had_offsets |= at[i].offset >= 0;
 		if (layout > (int)part->topic->layout)
 			part->topic->layout = (enum copy_layout)layout;
 		part->topic->is_lineage_checked |= layout >= 0;
@@ -523,7 +527,9 @@ int checkpoint_recall(struct copying *c, struct err *err)
 		else
 			rc = part_check_restored(c, part, &at[i], err);
 	}
-	if (rc == 0 && !str_is_null(c->yielded_group))
+	if (rc == 0)
+		resume_report_start(c);
+	if (rc == 0 && !str_is_null(c->yielded_group) && !c->options.to_origin)
 		rc = group_check_yielded(c, &arena, err);
 	for (size_t i = 0; rc == 0 && i < c->plan_count; i++)
 		c->plan[i]->target->is_emptied = false;
@@ -696,17 +702,6 @@ static void part_position(struct copying *c, struct copy_part *part, const struc
 		part_check_done(c, part, offset);
 }
 
-static void part_give_up_seek(struct copying *c, struct copy_part *part)
-{
-	part->must_seek = false;
-	if (!part->topic->is_seek_noted)
-		copying_warn(c,
-			     "--offset does not apply to the partitions of %.*s that another run "
-			     "has, such as %d",
-			     STR(part->topic->name), part->index);
-	part->topic->is_seek_noted = true;
-}
-
 static bool part_is_wanted(const struct copy_part *part)
 {
 	if (part->is_done)
@@ -791,7 +786,7 @@ static int checkpoint_load_in(struct copying *c, struct arena *arena, struct err
 				part_move(c, part, part->next_offset, part->next_epoch);
 			/* options.offset is for the first assignment only. */
 			if (knows_share && !part->is_assigned && part->must_seek)
-				part_give_up_seek(c, part);
+				resume_give_up_seek(c, part);
 			if (part_is_wanted(part))
 				wanted[count++] = (struct position){.topic = c->plan[i]->name,
 								    .partition = j};

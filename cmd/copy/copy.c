@@ -12,6 +12,7 @@
 
 #include "output/json_out.h"
 #include "output/print.h"
+#include "wire/crc32c.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -180,6 +181,26 @@ static int copy_places(const struct copy_args *args, struct copy_options *o, str
 	return time_window_init(&o->times, o->offset, o->until, args->exact_times, err);
 }
 
+static uint32_t copy_hash_option(const char *name, const char *value)
+{
+	return value ? crc32c_more(crc32c(name, strlen(name) + 1), value, strlen(value)) : 0;
+}
+
+/* Stored with the offsets, so it must not change between releases. A sum ignores the order. */
+static uint32_t copy_filter_id(const struct copy_args *args)
+{
+	const struct selection_args *s = &args->selection;
+	uint32_t sum = copy_hash_option("key", s->key) + copy_hash_option("grep", s->grep) +
+		       copy_hash_option("grep-key", s->grep_key) + copy_hash_option("jq", s->jq) +
+		       copy_hash_option("pipe", args->pipe);
+
+	for (size_t i = 0; i < s->has_headers.count; i++)
+		sum += copy_hash_option("has-header", s->has_headers.items[i]);
+	for (size_t i = 0; i < s->grep_headers.count; i++)
+		sum += copy_hash_option("grep-header", s->grep_headers.items[i]);
+	return sum == 0 ? 0 : sum % COPY_FILTER_ID_MAX + 1;
+}
+
 static int copy_init_decoding(struct copy *c, struct err *err)
 {
 	const struct copy_args *args = c->args;
@@ -267,6 +288,7 @@ static int copy_options(struct copy *c, struct err *err)
 			opt_given_count(run, "to-bootstrap-server to-config to-profile") == 0,
 		.follows = args->follow,
 		.is_dry = args->dry_run,
+		.filter_id = copy_filter_id(args),
 		.records_max = args->max_messages,
 		.transaction_records = args->transaction_records,
 		.pipe = args->pipe,

@@ -7,6 +7,7 @@
  *	plan.c		which topics are copied to which, from where to where
  *	targets.c	the configs of new target topics, and checks of existing ones
  *	checkpoint.c	the committed offsets: reading, validating and writing them
+ *	resume.c	starts and filters that conflict with those offsets
  *	history.c	source logs that were rolled back
  *	emptied.c	targets whose records were deleted
  *	tombstones.c	tombstones that may have expired before they were copied
@@ -142,6 +143,7 @@ struct copy_part {
 
 	/* see history.c */
 	struct last_record committed_last; /* of the offset that was last fetched */
+	uint32_t committed_filter_id;      /* likewise; 0: no filter, or unknown */
 	struct last_record last;           /* before `next_offset`, unless `held` has it */
 	struct batch held;                 /* owns its data; only while the partition is dirty */
 
@@ -200,6 +202,13 @@ struct originals {
 	size_t count;
 };
 
+/* What the first plan has found in the group's offsets. */
+struct resume {
+	bool is_inspected;
+	bool has_other_filter; /* until that is reported */
+	int64_t repeated_count;
+};
+
 struct copying {
 	struct copy_options options;
 	struct arena arena;
@@ -221,6 +230,7 @@ struct copying {
 	struct relay relay;
 	bool is_until_future; /* options.until is a time that had not come when it was planned */
 	bool is_stopping;
+	bool is_transactional_id_checked;
 	bool is_repetition_noted, is_partitioner_noted;
 	bool must_fence; /* an earlier session may have left a transaction open */
 	int64_t copied_count;
@@ -233,6 +243,7 @@ struct copying {
 	size_t held_bytes;
 
 	struct map target_keys; /* see placement.c */
+	struct resume resume;
 
 	/* see origin.c */
 	struct copy_target *fallback;
@@ -379,6 +390,15 @@ enum commit_outcome { COMMIT_DONE, COMMIT_FAILED, COMMIT_UNKNOWN };
 /* Nothing is dirty afterwards. */
 void checkpoint_finish(struct copying *c, enum commit_outcome outcome);
 
+/* resume.c */
+/* For each partition with an offset of this copy, before resume_report_start(). */
+void resume_inspect(struct copying *c, const struct copy_part *part, int64_t committed_offset);
+void resume_report_start(struct copying *c);
+/* At the end of the run. */
+void resume_report_filter(struct copying *c);
+/* Another run has the partition, so options.offset does not apply to it. */
+void resume_give_up_seek(struct copying *c, struct copy_part *part);
+
 /* emptied.c: `at` is the committed offset at which the partition resumes. */
 MUST_USE int emptied_check(struct copying *c, const struct copy_part *part,
 			   const struct position *at, struct err *err);
@@ -408,8 +428,8 @@ void history_set(struct copying *c, struct copy_part *part, struct last_record l
 void history_take_batch(struct copying *c, struct copy_part *part, const struct batch *batch);
 /* The field of the metadata for `next_offset`; may be empty. */
 const char *history_format(struct copying *c, struct copy_part *part, struct arena *arena);
-/* Removes that from at->metadata. */
-struct last_record history_parse(struct position *at, int64_t *caught_up_ms);
+/* Moves that from at->metadata to the partition's `committed_` members. */
+void history_parse(struct copy_part *part, struct position *at);
 /* Sets `is_truncated` of the partitions that have other records before these offsets. */
 MUST_USE int history_check(struct copying *c, const struct position *offsets, size_t count,
 			   struct err *err);

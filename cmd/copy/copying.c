@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client/admin/rights.h"
 #include "client/consumer/retention.h"
 #include "client/coord.h"
 #include "client/guard/guard.h"
@@ -162,6 +163,7 @@ int copying_run(struct copying *c, struct err *err)
 			continue;
 		if (c->is_stopping || !retry_allows(&c->retry, err)) {
 			harms_report(c);
+			resume_report_filter(c);
 			outcome_abort(c, err);
 			return rc;
 		}
@@ -170,6 +172,7 @@ int copying_run(struct copying *c, struct err *err)
 		retry_wait(&c->retry, c->source.client);
 	}
 	harms_report(c);
+	resume_report_filter(c);
 	return outcome_conclude(c, err);
 }
 
@@ -439,6 +442,42 @@ static int group_join(struct copying *c, struct err *err)
 
 /* ---- Transactions ---------------------------------------------------------------------------- */
 
+/* An enum right_verdict, or an error. */
+static int transactional_id_verdict(struct copying *c, const char *id, struct err *err)
+{
+	struct rights rights;
+
+	rights_init(&rights, &c->session_arena);
+	rights_need(&rights, ACL_TRANSACTIONAL_ID, str_of(id), ACL_WRITE);
+
+	int rc = rights_ask(&rights, c->target.client, err);
+
+	return rc < 0 ? rc
+		      : (int)rights_verdict(&rights, ACL_TRANSACTIONAL_ID, str_of(id), ACL_WRITE);
+}
+
+/* The id is named after the group, so under options.avoids_group the user cannot choose it. If ACLs
+ * deny it, it begins with the target's name, which suits the owner of a prefix. */
+static int transactional_id_choose(struct copying *c, struct err *err)
+{
+	const char *id = client_config_str(c->target.config, CC_TRANSACTIONAL_ID);
+
+	if (!c->options.avoids_group || !c->options.is_one_cluster ||
+	    c->is_transactional_id_checked)
+		return 0;
+
+	int rc = transactional_id_verdict(c, id, err);
+
+	if (rc == RIGHT_DENIED) {
+		id = arena_printf(&c->arena, "%.*s.%s", STR(c->plan[0]->target->name), id);
+		rc = transactional_id_verdict(c, id, err);
+		if (rc == RIGHT_GRANTED)
+			rc = client_config_set(c->target.config, "transactional.id", id, err);
+	}
+	c->is_transactional_id_checked = rc >= 0;
+	return MIN(rc, 0);
+}
+
 int copying_begin(struct copying *c, struct err *err)
 {
 	if (c->options.is_one_cluster && !c->in_transaction) {
@@ -673,7 +712,9 @@ static int session_copy(struct copying *c, struct err *err)
 			return E_INTERRUPTED;
 	if (c->plan_count == 0)
 		return c->is_outdated ? STEP_REPLAN : STEP_DONE;
-	rc = relay_producer_new(&c->producer, c->target.client, copy_delivered, c, err);
+	rc = transactional_id_choose(c, err);
+	if (rc == 0)
+		rc = relay_producer_new(&c->producer, c->target.client, copy_delivered, c, err);
 	/* A new epoch ends the old transaction, whose offsets are undecided until then. */
 	if (rc == 0 && c->must_fence) {
 		rc = producer_begin(c->producer, err);

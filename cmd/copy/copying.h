@@ -22,6 +22,8 @@
 #include "schema/id_check.h"
 #include "selector/selector.h"
 
+#define COPY_FILTER_ID_MAX 0xfffff
+
 struct copying;
 
 /* Everything is borrowed until copying_free(). */
@@ -46,6 +48,7 @@ struct copy_options {
 	/* Partitions that exist at the start and have no committed offset begin at their end. */
 	bool resets_to_end;
 	struct selector *selector; /* NULL: all records */
+	uint32_t filter_id;        /* a hash of the selection and `pipe`; 0: there is neither */
 	int64_t records_max;       /* -1: no limit */
 	int64_t transaction_records;
 	enum key_partitioner partitioner; /* for the records that do not keep their partition */

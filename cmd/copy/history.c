@@ -9,8 +9,12 @@
  * Release 0.7.0 finds the stamp only directly after these four int64 fields, but ignores the upper
  * 32 bits of CRC. They hold the time at which the copy was last caught up (tombstones.c), in
  * unsigned seconds since 1970, or 0. It is rounded down, so that a short delete.retention.ms causes
- * a warning up to a second early rather than none. If there is a time but no record,
- * COMMITTED-OFFSET is -1, which matches no offset. */
+ * a warning up to a second early rather than none.
+ *
+ * That release also ignores a negative TIMESTAMP. For a copy with a filter (resume.c), its bits are
+ * binary 10, 20 of options.filter_id, and 42 of the timestamp, which is 0 if it does not fit.
+ *
+ * If there is a time or a filter but no record, COMMITTED-OFFSET is -1, which matches no offset. */
 #include "cmd/copy/copy_int.h"
 
 #include "base/mem.h"
@@ -22,6 +26,10 @@
 /* As in release 0.7.0. Any four int64 values fit. */
 #define FIELDS_LEN_MAX 96
 #define CAUGHT_UP_SHIFT 32
+#define FILTER_TAG UINT64_C(2)
+#define FILTER_TAG_SHIFT 62
+#define FILTER_ID_SHIFT 42
+#define FILTER_TIMESTAMP_MAX ((INT64_C(1) << FILTER_ID_SHIFT) - 1)
 /* Whole batches pass without being decompressed, so only a partition's last one before a commit is
  * decoded. This much memory holds them until then. */
 #define HELD_BYTES_MAX ((size_t)8 << 20)
@@ -48,6 +56,23 @@ void history_take_batch(struct copying *c, struct copy_part *part, const struct 
 	c->held_bytes += batch->size_bytes;
 }
 
+static int64_t timestamp_pack(int64_t timestamp, uint64_t filter_id)
+{
+	if (filter_id == 0)
+		return timestamp;
+	if (timestamp < 0 || timestamp > FILTER_TIMESTAMP_MAX)
+		timestamp = 0;
+	return (int64_t)(FILTER_TAG << FILTER_TAG_SHIFT | filter_id << FILTER_ID_SHIFT) | timestamp;
+}
+
+static int64_t timestamp_unpack(int64_t field, uint32_t *filter_id)
+{
+	if ((uint64_t)field >> FILTER_TAG_SHIFT != FILTER_TAG)
+		return field;
+	*filter_id = ((uint64_t)field >> FILTER_ID_SHIFT) & COPY_FILTER_ID_MAX;
+	return field & FILTER_TIMESTAMP_MAX;
+}
+
 const char *history_format(struct copying *c, struct copy_part *part, struct arena *arena)
 {
 	const struct last_record *last = &part->last;
@@ -60,35 +85,42 @@ const char *history_format(struct copying *c, struct copy_part *part, struct are
 	if (last->next_offset != 0 && last->offset < part->next_offset)
 		return arena_printf(arena,
 				    PREFIX "%" PRId64 ",%" PRId64 ",%" PRId64 ",%" PRId64 " ",
-				    part->next_offset, last->offset, last->digest.timestamp,
+				    part->next_offset, last->offset,
+				    timestamp_pack(last->digest.timestamp, c->options.filter_id),
 				    (int64_t)(time_bits | last->digest.crc));
-	if (time_bits != 0)
-		return arena_printf(arena, PREFIX "-1,0,0,%" PRId64 " ", (int64_t)time_bits);
+	if (time_bits != 0 || c->options.filter_id != 0)
+		return arena_printf(arena, PREFIX "-1,0,%" PRId64 ",%" PRId64 " ",
+				    timestamp_pack(0, c->options.filter_id), (int64_t)time_bits);
 	return "";
 }
 
-struct last_record history_parse(struct position *at, int64_t *caught_up_ms)
+void history_parse(struct copy_part *part, struct position *at)
 {
 	char text[FIELDS_LEN_MAX] = "", *next = text + strlen(PREFIX);
 	int64_t fields[4];
 
-	*caught_up_ms = 0;
+	part->committed_last = (struct last_record){0};
+	part->committed_caught_up_ms = 0;
+	part->committed_filter_id = 0;
 	if (at->metadata.len > 0)
 		snprintf(text, sizeof(text), "%.*s", STR(at->metadata));
 	if (strncmp(text, PREFIX, strlen(PREFIX)) != 0)
-		return (struct last_record){0};
+		return;
 	for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
 		fields[i] = strtoll(next, &next, 10);
 		if (*next++ != (i + 1 < ARRAY_LEN(fields) ? ',' : ' '))
-			return (struct last_record){0};
+			return;
 	}
 	at->metadata.data += next - text;
 	at->metadata.len -= (size_t)(next - text);
-	*caught_up_ms = (int64_t)((uint64_t)fields[3] >> CAUGHT_UP_SHIFT) * 1000;
+	part->committed_caught_up_ms = (int64_t)((uint64_t)fields[3] >> CAUGHT_UP_SHIFT) * 1000;
+
+	const int64_t timestamp = timestamp_unpack(fields[2], &part->committed_filter_id);
+
 	/* A restore moves an offset, but keeps its metadata. */
-	if (fields[0] != at->offset)
-		return (struct last_record){0};
-	return (struct last_record){fields[1], fields[0], {fields[2], (uint32_t)fields[3]}};
+	if (fields[0] == at->offset)
+		part->committed_last = (struct last_record){
+			fields[1], fields[0], {timestamp, (uint32_t)fields[3]}};
 }
 
 static int history_judge(struct copying *c, const struct position *at,
