@@ -39,13 +39,15 @@ static int sink_open_transaction(const struct part_state *part, struct err *err)
 }
 
 /* Equal content would not make it safe to resume: nothing fences the run that wrote the records. */
-static int sink_past_checkpoint(const struct part_state *part, struct err *err)
+static int sink_past_checkpoint(const struct transfer *t, const struct part_state *part,
+				struct err *err)
 {
-	return err_set(err, E_EXISTS,
-		       "%.*s-%d on the target has records after the last checkpoint, from a failed "
-		       "run or from clients; if it is not in use, delete the topic there to start "
-		       "over",
-		       STR(part->pub.topic->target_name), part->pub.index);
+	return err_set(
+		err, E_EXISTS,
+		"%.*s-%d on the target has records after the last checkpoint, from a failed "
+		"run or from clients%s",
+		STR(part->pub.topic->target_name), part->pub.index,
+		transfer_advice(t, "; if it is not in use, delete the topic there to start over"));
 }
 
 static int sink_foreign(const struct transfer *t, const struct part_state *part, struct err *err)
@@ -53,10 +55,16 @@ static int sink_foreign(const struct transfer *t, const struct part_state *part,
 	/* The target of a restore may be the live original. */
 	const char *advice = t->options.reader ? "use --append or --as" : "delete the topic there";
 
+	if (t->options.is_for_verify)
+		return err_set(
+			err, E_EXISTS,
+			"%.*s-%d on the target has records without a migration's offset mapping; "
+			"--verify can compare only what migrate wrote, so leave the topic out",
+			STR(part->pub.topic->target_name), part->pub.index);
 	if (!part->target.has_committed_tail)
 		return sink_open_transaction(part, err);
 	if (t->options.avoids_transactions && part->target.has_state)
-		return sink_past_checkpoint(part, err);
+		return sink_past_checkpoint(t, part, err);
 	return err_set(err, E_EXISTS,
 		       "%.*s-%d on the target has records that do not come from this source; %s, "
 		       "or leave it out",
@@ -257,22 +265,22 @@ static int sink_check_origin(const struct transfer *t, const struct part_state *
 			     struct err *err)
 {
 	const struct transfer_topic *topic = part->pub.topic;
+	const char *advice = transfer_advice(t, "; delete it there, or leave it out");
 
 	if (!str_is_null(part->target.other_origin))
 		return err_set(err, E_EXISTS,
 			       "topic '%.*s' on the target is the copy of another topic (%.*s, not "
-			       "%.*s); delete it there, or leave it out",
+			       "%.*s)%s",
 			       STR(topic->target_name), STR(part->target.other_origin),
-			       STR(topic->origin));
+			       STR(topic->origin), advice);
 	if (part->target.state.last_timestamp == transfer_last_timestamp(t))
 		return 0;
 
 	/* The target of an append is in use. */
-	const char *advice = t->options.appends ? "give the same --until, or use --as"
-						: "delete it there, or leave it out";
-
+	if (t->options.appends)
+		advice = "; give the same --until, or use --as";
 	return err_set(err, E_EXISTS,
-		       "topic '%.*s' on the target was written up to another point in time; %s",
+		       "topic '%.*s' on the target was written up to another point in time%s",
 		       STR(topic->target_name), advice);
 }
 
@@ -392,8 +400,9 @@ static int sink_refill(struct transfer *t, struct part_state *part, struct err *
 		    target->start_offset > target->state.chunk.end.target + 1)
 			return err_set(err, E_EXISTS,
 				       "%.*s-%d on the target was emptied after it was used; leave "
-				       "the topic out if clients have switched, or delete it there",
-				       STR(topic->pub.target_name), part->pub.index);
+				       "the topic out if clients have switched%s",
+				       STR(topic->pub.target_name), part->pub.index,
+				       transfer_advice(t, ", or delete it there"));
 	}
 	if (!topic->is_refill_noted)
 		transfer_note(t, "%.*s-%d is empty on the target, so it starts over",
@@ -430,7 +439,7 @@ static int sink_position(struct transfer *t, struct part_state *part, struct err
 			       STR(topic->pub.target_name));
 	/* Without a transaction, a full chunk is stored ahead of the next checkpoint. */
 	if (target->state.is_sealed && t->options.avoids_transactions)
-		return sink_past_checkpoint(part, err);
+		return sink_past_checkpoint(t, part, err);
 	if (target->state.is_sealed)
 		return state_missing(part, err);
 
@@ -444,16 +453,18 @@ static int sink_position(struct transfer *t, struct part_state *part, struct err
 	if (target->next_offset < target->state.chunk.end.target)
 		return err_set(err, E_OFFSET_RANGE,
 			       "%.*s-%d on the target has lost its records from offset %" PRId64
-			       " on; delete the topic there to start over",
-			       STR(topic->pub.target_name), part->pub.index, target->next_offset);
+			       " on%s",
+			       STR(topic->pub.target_name), part->pub.index, target->next_offset,
+			       transfer_advice(t, "; delete the topic there to start over"));
 
 	/* The records that have returned to the source would follow their own copies. */
 	if (part->pub.loaded_offset >= target->state.next_offset && !target_is_empty(target))
 		return err_set(
 			err, E_EXISTS,
 			"%.*s-%d was restored on the source since it was migrated, so records "
-			"would be repeated; delete the topic on the target to start over",
-			STR(topic->pub.name), part->pub.index);
+			"would be repeated%s",
+			STR(topic->pub.name), part->pub.index,
+			transfer_advice(t, "; delete the topic on the target to start over"));
 
 	/* Earlier records can be written in order only if the target holds no later ones. */
 	lacks_records = target_has_deleted(part) || target_has_missed(t, part);

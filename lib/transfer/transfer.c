@@ -291,10 +291,9 @@ static int part_truncated(struct transfer *t, struct part_state *part, int64_t e
 	}
 	err_set(err, E_OFFSET_RANGE,
 		"%.*s-%d: the source has lost its records from offset %" PRId64
-		" on, but those up to %" PRId64
-		" are copied; delete the copy of this topic to start over",
-		STR(part->pub.topic->name), part->pub.index, end_offset,
-		part->committed_offset - 1);
+		" on, but those up to %" PRId64 " are copied%s",
+		STR(part->pub.topic->name), part->pub.index, end_offset, part->committed_offset - 1,
+		transfer_advice(t, "; delete the copy of this topic to start over"));
 	return part_skip(t, part, err);
 }
 

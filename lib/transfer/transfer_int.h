@@ -272,4 +272,10 @@ MUST_USE int state_save(struct transfer *t, struct part_state *part, struct err 
 /* For a chunk that should be there. */
 int state_missing(const struct part_state *part, struct err *err);
 
+/* For the end of an error message: a verification only compares, so it advises no deletion. */
+static inline const char *transfer_advice(const struct transfer *t, const char *text)
+{
+	return t->options.is_for_verify ? "" : text;
+}
+
 #endif
