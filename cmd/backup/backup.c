@@ -12,6 +12,7 @@
 #include "cluster/hidden.h"
 #include "output/print.h"
 #include "transfer/lateness.h"
+#include "transfer/planner.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -120,16 +121,23 @@ const struct command cmd_backup = {
 
 /* ---- Before the records ---------------------------------------------------------------------- */
 
-static int backup_select_topics(struct backup *b, const struct metadata_response *metadata,
+/* The only name that --topic can match, or null. */
+static struct str backup_only_topic(const struct backup *b)
+{
+	const struct filter *included = b->job.topics.included;
+
+	return str_of(included ? filter_literal(included) : NULL);
+}
+
+static int backup_select_topics(struct backup *b, const struct transfer_plan *listed,
 				struct err *err)
 {
 	struct backup_job *job = &b->job;
-	struct str *names =
-		arena_array(&job->run->arena, (size_t)metadata->topics_count, sizeof(*names));
+	struct str *names = arena_array(&job->run->arena, listed->count, sizeof(*names));
 	size_t count = 0, selected_count = 0;
 
-	for (int32_t i = 0; i < metadata->topics_count; i++) {
-		const struct metadata_response_topic *t = &metadata->topics[i];
+	for (size_t i = 0; i < listed->count; i++) {
+		const struct planned_topic *t = &listed->topics[i];
 
 		if (!t->is_internal && !transfer_is_state_topic(t->name))
 			names[count++] = t->name;
@@ -145,23 +153,28 @@ static int backup_select_topics(struct backup *b, const struct metadata_response
 static int backup_identify(struct backup *b, struct err *err)
 {
 	struct manifest *m = &b->writer.store.manifest;
-	struct metadata_response *metadata;
-	int rc = admin_metadata(b->job.connection.client, NULL, 0, &b->job.run->arena, &metadata,
-				err);
+	struct client *client = b->job.connection.client;
+	const struct str name = backup_only_topic(b);
+	struct transfer_plan listed;
+	int rc;
 
+	if (str_is_null(name))
+		rc = planner_list(client, NULL, &b->job.run->arena, &listed, err);
+	else
+		rc = planner_list_visible(client, &name, 1, &b->job.run->arena, &listed, err);
 	if (rc < 0)
 		return rc;
 	if (m->run_count == 0) {
 		m->id = uuid_random();
-		m->cluster_id = metadata->cluster_id;
-	} else if (!str_eq(m->cluster_id, metadata->cluster_id)) {
+		m->cluster_id = listed.cluster_id;
+	} else if (!str_eq(m->cluster_id, listed.cluster_id)) {
 		return err_set(err, E_EXISTS,
 			       "%s is the backup of cluster %.*s, and this is cluster %.*s; use a "
 			       "new directory",
-			       b->job.dir, STR(m->cluster_id), STR(metadata->cluster_id));
+			       b->job.dir, STR(m->cluster_id), STR(listed.cluster_id));
 	}
 	manifest_add_run(m, clock_wall_ms())->is_cluster_wide = !b->job.topics.included;
-	return backup_select_topics(b, metadata, err);
+	return backup_select_topics(b, &listed, err);
 }
 
 /* A listing omits hidden topics as it does deleted ones. Only a request by name tells them apart.
@@ -553,6 +566,7 @@ static int backup_records(struct backup *b, struct err *err)
 	options.from = job->connection.client;
 	options.writer = &b->sink.ops;
 	options.select = backup_select;
+	options.only_topic = backup_only_topic(b);
 	job->transfer = transfer_new(&options);
 	if (job->args->dry_run) {
 		rc = transfer_plan(job->transfer, err);

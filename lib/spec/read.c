@@ -221,6 +221,16 @@ static void read_note_outage(const struct spec_reader *r, unsigned sections, uns
 	spec->may_be_stale = r->misses_controller;
 }
 
+/* The only name that the pattern can match, or null. */
+static struct str pattern_only_name(const char *pattern, struct arena *arena)
+{
+	struct filter *filter = pattern ? filter_new(pattern, NULL) : NULL;
+	const struct str name = str_dup(arena, str_of(filter ? filter_literal(filter) : NULL));
+
+	filter_free(filter);
+	return name;
+}
+
 int spec_read(struct spec *spec, struct client *client, const struct spec_query *query,
 	      struct err *err)
 {
@@ -229,6 +239,7 @@ int spec_read(struct spec *spec, struct client *client, const struct spec_query 
 	struct spec_reader r = {.into = spec,
 				.client = client,
 				.progress = query->progress,
+				.only_topic = pattern_only_name(pattern, &spec->arena),
 				.fails_fast = query->fails_fast};
 	unsigned complete = SPEC_ALL, prefetched = sections;
 	struct admin_batch batch;
@@ -239,7 +250,7 @@ int spec_read(struct spec *spec, struct client *client, const struct spec_query 
 		return rc;
 	if (pattern || sections & SPEC_BROKERS)
 		prefetched |= SPEC_TOPICS;
-	if (sections & SPEC_TOPICS)
+	if (sections & SPEC_TOPICS && str_is_null(r.only_topic))
 		prefetched |= SPEC_ACLS; /* for read_check_visibility() */
 	admin_batch_init(&batch, client, query->fails_fast);
 	reader_prefetch(&r, &batch, prefetched);

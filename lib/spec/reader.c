@@ -40,7 +40,12 @@ void reader_prefetch(struct spec_reader *r, struct admin_batch *batch, unsigned 
 	if (sections & SPEC_QUOTAS)
 		reader_send_ahead(r, reader_quotas_call(r));
 	if (sections & SPEC_TOPICS) {
-		reader_send_ahead(r, metadata_call(&r->into->arena, NULL, 0));
+		const bool is_named = !str_is_null(r->only_topic);
+		struct call call =
+			metadata_call(&r->into->arena, is_named ? &r->only_topic : NULL, is_named);
+
+		call.is_probe = is_named;
+		reader_send_ahead(r, call);
 		reader_send_ahead(r, reassignments_call(&r->into->arena));
 	}
 }
@@ -125,6 +130,11 @@ static int reader_take_topics(struct spec_reader *r, const struct metadata_respo
 				reader_add_missing(r, topic->partitions[k].offline_replicas[n]);
 		if (topic->is_internal || filter_is_internal(topic->name) ||
 		    topic->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+			continue;
+		/* As in a listing of all topics. */
+		if (!str_is_null(r->only_topic) &&
+		    (topic->error_code == KERR_TOPIC_AUTHORIZATION_FAILED ||
+		     topic->error_code == KERR_INVALID_TOPIC_EXCEPTION))
 			continue;
 		if (topic->partitions_count == 0)
 			return admin_error(err,

@@ -14,6 +14,7 @@ struct spec_reader {
 	int64_t timeout_ms;                   /* 0: as configured */
 	bool keeps_throttles;                 /* in the configs that are read */
 	const struct spec_progress *progress; /* may be NULL */
+	struct str only_topic; /* unless null, reader_prefetch() lists no other topic */
 	/* The live brokers, after reader_topics() or reader_broker_ids(). */
 	int32_t *broker_ids;
 	size_t broker_count;

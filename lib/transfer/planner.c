@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin/admin.h"
+#include "client/denials.h"
 #include "cluster/partition_state.h"
 #include "transfer/retry.h"
 
@@ -60,7 +61,7 @@ static int plan_read_moves(struct admin_batch *batch, struct reassignments *out,
 	return rc == E_INTERRUPTED ? err_set(err, rc, "%s", err_text(rc)) : 0;
 }
 
-static int plan_read(struct client *client, const struct str *name, bool with_moves,
+static int plan_read(struct client *client, const struct str *names, size_t count, bool with_moves,
 		     struct arena *arena, struct transfer_plan *out, struct err *err)
 {
 	struct reassignments moves = {0};
@@ -70,7 +71,7 @@ static int plan_read(struct client *client, const struct str *name, bool with_mo
 
 	*out = (struct transfer_plan){0};
 	admin_batch_init(&batch, client, true);
-	rc = admin_metadata(client, name, name != NULL, &batch.arena, &m, err);
+	rc = admin_metadata(client, names, count, &batch.arena, &m, err);
 	if (rc == 0 && with_moves && reassignments_are_possible(m))
 		rc = plan_read_moves(&batch, &moves, err);
 	if (rc == 0)
@@ -82,13 +83,30 @@ static int plan_read(struct client *client, const struct str *name, bool with_mo
 int planner_list(struct client *client, const struct str *name, struct arena *arena,
 		 struct transfer_plan *out, struct err *err)
 {
-	return plan_read(client, name, false, arena, out, err);
+	return plan_read(client, name, name != NULL, false, arena, out, err);
+}
+
+int planner_list_visible(struct client *client, const struct str *names, size_t count,
+			 struct arena *arena, struct transfer_plan *out, struct err *err)
+{
+	size_t visible_count = 0;
+	int rc;
+
+	denials_begin_probe();
+	rc = plan_read(client, names, count, false, arena, out, err);
+	denials_end_probe();
+	for (size_t i = 0; i < out->count; i++)
+		if (out->topics[i].error != KERR_TOPIC_AUTHORIZATION_FAILED &&
+		    out->topics[i].error != KERR_INVALID_TOPIC_EXCEPTION)
+			out->topics[visible_count++] = out->topics[i];
+	out->count = visible_count;
+	return rc;
 }
 
 int planner_list_with_moves(struct client *client, struct arena *arena, struct transfer_plan *out,
 			    struct err *err)
 {
-	return plan_read(client, NULL, true, arena, out, err);
+	return plan_read(client, NULL, 0, true, arena, out, err);
 }
 
 /* ---- Offsets --------------------------------------------------------------------------------- */

@@ -47,6 +47,9 @@ struct planner_options {
 /* Lists all topics, or the one of this name if it exists, in `arena`. */
 MUST_USE int planner_list(struct client *client, const struct str *name, struct arena *arena,
 			  struct transfer_plan *out, struct err *err);
+/* The topics of these names. Like a listing of all, it omits those that ACLs hide. */
+MUST_USE int planner_list_visible(struct client *client, const struct str *names, size_t count,
+				  struct arena *arena, struct transfer_plan *out, struct err *err);
 /* Lists all topics for a caller that needs `replication_factor`: a topic that is being reassigned
  * gets that of its target. Takes another round trip while a replica is out of sync. */
 MUST_USE int planner_list_with_moves(struct client *client, struct arena *arena,

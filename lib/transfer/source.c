@@ -132,13 +132,17 @@ static int cluster_list(struct transfer *t, struct arena *scratch, struct choice
 		.skips_unavailable = t->options.failed != NULL,
 		.awaits_short_transactions = t->options.writer && !t->is_open_noted,
 	};
+	const struct str names[] = {t->options.only_topic, STR_LIT(TRANSFER_STATE_TOPIC)};
 	int64_t time_ms = clock_wall_ms();
 	size_t selected_count = 0;
 	struct transfer_plan plan;
 	int rc;
 
 	/* A writer creates no topics, so it needs no replication factors. */
-	if (t->options.writer)
+	if (!str_is_null(t->options.only_topic))
+		rc = planner_list_visible(t->options.from, names, ARRAY_LEN(names),
+					  &t->session_arena, &plan, err);
+	else if (t->options.writer)
 		rc = planner_list(t->options.from, NULL, &t->session_arena, &plan, err);
 	else
 		rc = planner_list_with_moves(t->options.from, &t->session_arena, &plan, err);

@@ -190,6 +190,8 @@ struct transfer_options {
 	 * all keep their names. A cluster's internal topics and TRANSFER_STATE_TOPIC are never
 	 * offered. Two topics with one target are refused. */
 	struct str (*select)(void *ctx, struct str name, struct arena *arena);
+	/* With `writer`: unless null, `select` takes no other topic, so none is listed. */
+	struct str only_topic;
 	/* With `from` and `to`: identifies the source and `select`, so that a later run with the
 	 * same scope can tell which topics are new. May be NULL. */
 	const char *scope;
