@@ -28,6 +28,7 @@ PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 IMPLIED = dict.fromkeys(["Read", "Write", "Delete", "Alter"], "Describe") | {
     "AlterConfigs": "DescribeConfigs"}
 WIDE = {"cluster": "--cluster", "groups": "--group *", "ids": "--transactional-id *"}
+FROM_OTHER = "-b OTHER"
 # As in "Describe and Read on topic 'a'" and "Read on topics a, b".
 NAMED = re.compile(r"([A-Z]\w+(?: and \w+)?) on (?:the (cluster)|"
                    r"(?:topic|group|transactional id)s? '?([^\s';,)]+))")
@@ -36,7 +37,8 @@ NAMED = re.compile(r"([A-Z]\w+(?: and \w+)?) on (?:the (cluster)|"
 @dataclass
 class Row:
     """@ is the suffix of a run's names. Group g@ has an offset in topic t@, n@ is a new topic, and
-    x@ a transactional id. WIDE has the other resources."""
+    x@ a transactional id. WIDE has the other resources. OTHER is a second cluster, with all rights.
+    After "-b OTHER", the user's cluster is the target."""
 
     line: str
     needs: str
@@ -63,6 +65,9 @@ class Row:
 IDEMPOTENT = "acls add n@ --allow-principal User:u@ --operation Write"
 # Without Describe, a group is not among all groups.
 LISTED = "acls add -g g@ --allow-principal User:u@ --operation Describe"
+# The owner of a prefix has no right on the default transactional id of a copy.
+OWNER = ("acls add -t n@ --transactional-id n@ --resource-pattern-type prefixed "
+         "--allow-principal User:u@ --operation All")
 
 ROWS = [
     Row("topics create n@", "Create:n@"),
@@ -121,6 +126,13 @@ ROWS = [
         "topics create n@ --wait"),
     Row("copy t@ n@ --group g@copy --json --pipe 'jq -c .key=.value'",
         "Read:t@ Write:n@ Read:g@copy Write:ids", "producer n@"),
+    Row("copy t@ n@ --no-commit", "Read:t@", OWNER),
+    Row("migrate -t t@ --to OTHER --transactional-id x@ --exclude acls,quotas",
+        "Read:t@ DescribeConfigs:t@ Describe:cluster Describe:groups"),
+    Row("migrate -t n@ -b OTHER --transactional-id x@ --exclude groups,acls,quotas",
+        "Read:n@ Write:n@ DescribeConfigs:n@ Write:x@ "
+        "Read:own@__kavka_transfer Write:own@__kavka_transfer Create:own@__kavka_transfer",
+        "producer n@ -b OTHER; topics create n@ --wait"),
     Row("backup saved@ -t t@", "Read:t@ DescribeConfigs:t@ Describe:cluster Describe:groups"),
     Row("restore saved@ --as n@ --dry-run",
         "Read:n@ Write:n@ Create:n@ DescribeConfigs:n@ Write:ids "
@@ -134,7 +146,8 @@ class SecureCluster(Cluster):
 
     broker_listeners = ["PLAINTEXT", "USERS"]
 
-    def __init__(self, directory, user_count):
+    def __init__(self, directory, user_count, other_address=""):
+        self.other_address = other_address
         users = " ".join(f'user_u-{number}-="secret"' for number in range(user_count))
         super().__init__(directory, {
             "listener.security.protocol.map":
@@ -153,8 +166,10 @@ class SecureCluster(Cluster):
         self.add(1)
 
     def kavka(self, line, suffix="", listener="PLAINTEXT", status=0):
-        return execute(KAVKA, *shlex.split(line.replace("@", suffix)),
-                       "-b", self[1].address(listener), stdin="record\n", status=status,
+        if FROM_OTHER not in line:
+            line += f" -b {self[1].address(listener)}"
+        line = line.replace("@", suffix).replace("OTHER", self.other_address)
+        return execute(KAVKA, *shlex.split(line), stdin="record\n", status=status,
                        seconds=120, cwd=self.directory,
                        env=os.environ | {"XDG_STATE_HOME": str(self.directory)})
 
@@ -168,16 +183,20 @@ def perform(cluster, suffix, row, rights):
                       suffix)
     # A broker that has the last topic has the earlier ACLs too.
     for line in ("topics create t@ -p 1 --wait", "producer t@",
-                 "groups reset g@ -t t@ --to-earliest --execute", row.setup,
+                 "groups reset g@ -t t@ --to-earliest --execute", *row.setup.split("; "),
                  "topics create last@ -p 1 --wait"):
         if line:
             cluster.kavka(line, suffix)
     (cluster.directory / f"spec{suffix}.json").write_text(json.dumps({"version": 1, "topics": [
         {"name": f"n{suffix}", "partitions": 1, "config": {"retention.ms": "9999999999"}}]}))
-    write_properties(cluster.directory / f"client{suffix}", {
+    options, prefix = "--command-config client@", {}
+    if FROM_OTHER in row.line:
+        options = f"--to {cluster[1].address('USERS')} --to-config client@"
+        prefix = {"kavka.name.prefix": f"own{suffix}"}  # for a state topic of its own
+    write_properties(cluster.directory / f"client{suffix}", prefix | {
         "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
         "sasl.jaas.config": f'{PLAIN} username="u{suffix}" password="secret";'})
-    done = cluster.kavka(f"{row.line} --command-config client@", suffix, "USERS", status=None)
+    done = cluster.kavka(f"{row.line} {options}", suffix, "USERS", status=None)
     return done.returncode, (done.stdout + done.stderr).replace(suffix, "@")
 
 
@@ -211,10 +230,12 @@ def main():
             print(f"not {rule}: {row.line}, with {granted}: status {status}\n{output}")
         return not rule
 
-    with tempfile.TemporaryDirectory() as path, SecureCluster(path, len(cells)) as cluster:
-        cluster.format()
-        cluster.start()
-        cluster.kavka("wait --ready --timeout 2m")
+    with (tempfile.TemporaryDirectory() as path, SecureCluster(f"{path}/other", 1) as other,
+          SecureCluster(path, len(cells), other[1].address("PLAINTEXT")) as cluster):
+        for each in (other, cluster):
+            each.format()
+            each.start()
+            each.kavka("wait --ready --timeout 2m")
         with ThreadPoolExecutor(4) as pool:
             results = list(pool.map(check, range(len(cells))))
     print(f"{sum(results)} of {len(results)} runs passed")

@@ -4,6 +4,7 @@
 # shellcheck disable=SC2154 # common.bash and bats set them
 
 load common
+load connect
 
 setup_file()
 {
@@ -20,6 +21,8 @@ setup()
 teardown()
 {
 	[ -z "${follower:-}" ] || { kill -KILL "$follower" && wait "$follower"; } 2>/dev/null || true
+	workers_stop
+	[ ! -d other ] || "$support_dir/broker" stop other
 	"$support_dir/broker" stop broker
 }
 
@@ -103,10 +106,15 @@ silently()
 		silently kavka copy src --to-origin --quiet
 		silently kavka copy src near --keep-progress 400d --quiet
 		silently kavka copy src far --keep-progress 400d --quiet --to "$BROKER"
+		# Transactions would cause a warning about markers between old records.
+		silently kavka migrate -t src --to "$other" --exclude groups --no-transactions --quiet
+		silently kavka backup saved -t src --exclude groups --quiet
+		silently kavka restore saved --as restored --no-transactions --quiet
 	}
-	local count=1 name shift
+	local count=1 name shift other
 
 	start_shifted
+	other=$("${shifted[@]}" "$support_dir/broker" start other log.retention.ms=-1)
 	kavka topics create origin --wait --quiet
 	run_jobs
 	letter 1 1
@@ -125,9 +133,43 @@ silently()
 	for name in oldest newest static; do
 		[ "$(xargs <"$name")" = "1 2 3 4 5" ]
 	done
-	for name in origin near far; do
+	for name in origin near far restored; do
 		[ "$(values "$name")" = "1 2 3 4 5" ]
 	done
+	[ "$(BROKER=$other values src)" = "1 2 3 4 5" ]
+}
+
+@test "progress: a running consumer renews the offset of a quiet partition" {
+	is_renewed() { [ "$(metadata quiet)" = "" ]; }
+
+	start_shifted
+	letter 1
+	"${shifted[@]}" "$KAVKA_BIN" consumer src -p 0 -G quiet --from-beginning -b "$BROKER" \
+		--command-property auto.commit.interval.ms=50 3>&- &
+	follower=$!
+	wait_for 60 kavka wait --once -g quiet --caught-up
+	commit quiet 1 old
+	clock +5d
+	wait_for 20 is_renewed
+	kill -KILL "$follower"
+	later +10d
+	kavka wait --once -g quiet --caught-up
+}
+
+@test "progress: a Connect sink renews the offset of a quiet partition" {
+	has_commit_after()
+	{
+		kavka consumer __consumer_offsets --since "$1" --exit --grep-key src -f '%o\n' | grep .
+	}
+
+	start_shifted
+	letter 1
+	CONNECT=$("${shifted[@]}" "$support_dir/connect-worker" start "$(worker_dir one)" standalone "$BROKER")
+	export CONNECT
+	connector_put sink connector.class=FileStreamSink "file=$PWD/lines" topics=src
+	wait_for 60 kavka wait --once -g connect-sink --caught-up
+	clock +5d
+	wait_for 60 has_commit_after "$(date -d '4 days' +%s000)"
 }
 
 @test "progress: a plain copy is exact after a weekend, and warns after eight days" {

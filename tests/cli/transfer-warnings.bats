@@ -91,3 +91,51 @@ load transfer
 	[[ $output != *deleted* ]]
 	has a "old.$T" 1
 }
+
+@test "copy: reports once that it resumes with another filter" {
+	create a "$T"
+	set -- a copy "$T" "$T-to" --group "$T"
+	is_silent "$@" --grep 1
+	is_silent "$@" --grep 1
+	warns "group $T resumes after records" "$@" --grep 2 --dry-run
+	warns "group $T resumes after records" "$@" --grep 2
+	is_silent "$@" --grep 2
+	is_silent a copy "$T" "$T-to" --group "$T-2" --offset beginning --grep 2
+	is_silent "$@" --offset beginning --grep 3
+	add a "$T" 4 4
+	run -0 "$@"
+	out_has "copy: group $T resumes after records"
+	has a "$T-to" "1 2 3 4"
+	# The previous run has left nothing out.
+	is_silent "$@" --grep 4
+}
+
+@test "copy and --exec warn of a start position before their committed offsets" {
+	create a "$T"
+	set -- a copy "$T" "$T-to"
+	is_silent "$@" --offset beginning
+	warns "the start position repeats up to 3 records" "$@" --since 1h
+	is_silent "$@" --offset 3
+	a topics purge "$T-to" --yes
+	is_silent "$@" --offset beginning
+	warns "the start position repeats up to 1 record " "$@" --offset 1 --until 2
+
+	set -- a consumer "$T" --group "$T" --exit --exec true
+	is_silent "$@" --offset beginning
+	warns "--offset repeats the command for up to 3 records" "$@" --offset beginning
+	warns "--since repeats" "$@" --since 1h
+	is_silent "$@" --offset 3
+	is_silent "$@" --from-beginning
+	is_silent "$@" --offset 0 --no-commit
+}
+
+@test "the hint for renaming a topic carries its groups over" {
+	create a "$T"
+	a groups reset "$T" --topic "$T" --to-offset 2 --execute
+	run -2 "$KAVKA_BIN" topics rename "$T" "$T-new"
+	out_has "kavka backup $T.backup --topic $T"
+	out_has "kavka restore DIR --as NEW_NAME"
+	a backup "$T.backup" --topic "$T"
+	a restore "$T.backup" --as "$T-new"
+	has a "$T-new" 3 --group "$T"
+}

@@ -4,6 +4,7 @@
 setup_file()
 {
 	local settings=(allow.everyone.if.no.acl.found=true auto.create.topics.enable=false
+		log.cleaner.backoff.ms=200
 		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer)
 
 	suite_start "${settings[@]}"

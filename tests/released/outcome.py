@@ -20,7 +20,8 @@ MASKS = [
     (r"\b\d{13}\b", "TIME"),
     (r"console-consumer-\d+", "console-consumer-N"),
     (r"undo/\d{8}T[\w.-]+", "undo/FILE"),
-    (r"(last=\d+,\d+,TIME),\d+", r"\1,CHECKSUM"),  # in the metadata of a commit
+    # In the metadata of a commit. A negative time includes the hash of a filter.
+    (r"(last=\d+,\d+),(TIME|-\d{19}),\d+", r"\1,TIME,CHECKSUM"),
     (r" +", " "),
     (r"(CompleteCommit\s+\d+\s+TIME\s+)\d+", r"\1DURATION"),
     (r"^\d\d:\d\d:\d\d", "TIME"),

@@ -262,6 +262,7 @@ apache_lane()
 	isolated "regular expressions, kavka and RE2J" 300 tests/interop/re2/run
 	isolated "last release, core commands" 900 tests/released/run --core
 	isolated "last release, both binaries" 900 tests/released/compare "${short[@]}"
+	isolated "last release, resumed jobs" 300 bats tests/released/jobs.bats
 	! is_full || isolated "last release, other tests" 900 tests/released/run --rest
 }
 
