@@ -211,6 +211,7 @@ is_left()
 	finds "the group does not exist" "check group.id"
 }
 
+# shellcheck disable=SC2120 # run passes the arguments
 is_seen_advancing()
 {
 	doctor "$BROKER" --group "$T" "$@" | grep -q "INFO  group       $T: it has no members"
