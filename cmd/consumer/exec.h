@@ -23,7 +23,7 @@ MUST_USE int exec_open(struct consuming *k, struct err *err);
 void exec_close(struct exec *x); /* NULL is fine */
 
 /* Appends the selector's results for a record to the next command's input. Errors as
- * formatter_print(). */
+ * exec_batch_format(). */
 MUST_USE int exec_prepare(struct exec *x, const struct record_view *results, int count,
 			  struct err *err);
 /* Runs the command for the prepared record or, if `undecodable` says why there is none, writes the

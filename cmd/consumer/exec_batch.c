@@ -60,12 +60,13 @@ static int exec_batch_check_line(const struct exec_batch *b, const struct record
 
 	const struct str line = {(const char *)b->input.data + pos,
 				 b->input.len - pos - f->line_separator.len};
+	const bool is_tombstone = v->value_form == VALUE_STORED && !v->record->value.data;
 
-	if (!v->record->value.data && f->print_value && !f->has_null_literal)
-		return err_set(err, E_MALFORMED,
+	if (is_tombstone && f->print_value && !f->has_null_literal)
+		return err_set(err, E_CLOSED,
 			       "--batch cannot pass a tombstone as a line of text; use --json");
 	if (line_has_break(line, f->line_separator))
-		return err_set(err, E_MALFORMED,
+		return err_set(err, E_CLOSED,
 			       "--batch cannot pass a record with a line break as one line; "
 			       "use --json");
 	return 0;

@@ -29,8 +29,9 @@ void exec_batch_fini(struct exec_batch *b);
 void exec_batch_clear(struct exec_batch *b);
 
 /* Appends the selector's results for a record to the input, as they would be printed. With
- * `needs_lines`, E_MALFORMED if the command could not tell where one ends or that it is a
- * tombstone. Other errors as formatter_print(). After an error the input is unchanged. */
+ * `needs_lines`, E_CLOSED if the command could not tell where one ends or that it is a tombstone:
+ * the record is valid, so it must not be skipped. Other errors as formatter_print(). After an error
+ * the input is unchanged. */
 MUST_USE int exec_batch_format(struct exec_batch *b, const struct record_view *results, int count,
 			       bool needs_lines, struct err *err);
 /* Makes the record pending. */

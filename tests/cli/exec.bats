@@ -400,11 +400,35 @@ shares_work()
 		out null
 		err_has "$T-0@$offset: "
 		err_has "use --json"
+		run -1 each cat --batch 10 --skip-message-on-error
 		committed "$offset,0"
 		run -0 each 'jq .value' --batch 10 --json
 		out "$value"
 		offset=$((offset + 2))
 	done
+}
+
+@test "exec --batch: a null result of --jq is not a tombstone" {
+	printf '{"value":%s}\n' '"{}"' null | kavka producer "$T" -p 0 --input json
+	run -1 --separate-stderr each cat --batch 10 --jq .paid
+	out null
+	err_has "$T-0@1: --batch cannot pass a tombstone"
+}
+
+@test "exec --batch: --exit repeats a last batch that a rebalance has returned" {
+	set -- 'touch tried; test -e go && cat >>ran' --batch 100 --retries 100 --exit \
+		--command-property heartbeat.interval.ms=50 \
+		--command-property partition.assignment.strategy=cooperative-sticky
+	numbers 3 0
+	numbers 3 1
+	worker "$@"
+	wait_for 60 test -e tried
+	worker "$@"
+	wait_for 60 group_has '[.members[].assignment | length] == [1, 1]'
+	touch go
+	exits_with 0
+	exits_with 0
+	[ "$(sort ran | xargs)" = "1 1 2 2 3 3" ]
 }
 
 @test "exec --batch: a rebalance neither loses nor repeats records" {
