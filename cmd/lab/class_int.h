@@ -1,6 +1,7 @@
 /* A class: a secured lab that students share from their own machines.
  *
  *	class.c		the teacher's side: enrolment, and the subcommands that concern students
+ *	class_roster.c	the roster, and its matching with a class list
  *	class_names.c	the students' names, from a count or a spreadsheet
  *	class_title.c	the column titles of a spreadsheet, in many languages
  *	class_ids.c	the ids and email addresses of a class list, for the grade sheet
@@ -242,7 +243,9 @@ MUST_USE int class_grade_explain(const struct run *run, const struct lab *lab, c
  * may be down. */
 MUST_USE int class_sheet_save(struct run *run, const struct lab *lab, struct err *err);
 
-/* ---- class.c ---- */
+/* ---- class_roster.c ---- */
+
+#define ROSTER_BYTES_MAX (1 << 20)
 
 struct student {
 	const char *user, *password, *name;
@@ -259,7 +262,17 @@ struct class_roster {
 MUST_USE int class_lock(const struct lab *lab, struct err *err);
 /* It is empty if the lab is not a class. */
 MUST_USE int roster_load(struct class_roster *roster, const struct lab *lab, struct err *err);
+MUST_USE int roster_save(const struct class_roster *roster, const struct lab *lab, struct err *err);
+struct student *roster_find(const struct class_roster *roster, const char *user);
+/* Adds the students who are new, and sets the ids of all in `stored`. Writes nothing. */
+MUST_USE int roster_merge(struct class_roster *roster, struct props *stored, struct run *run,
+			  const struct class_names *names, struct err *err);
+void roster_note_unlisted(const struct class_roster *roster, struct run *run);
+const char *roster_new_password(struct arena *a);
 bool class_has_students(const struct lab *lab);
+
+/* ---- class.c ---- */
+
 /* A student who is not on the roster and never does anything. The first call creates the user. */
 MUST_USE int class_idle_student(const struct lab *lab, struct student *out, struct err *err);
 /* lab_open() for a teacher's subcommand, with a specific error on a student's machine. */
