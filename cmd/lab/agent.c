@@ -1,13 +1,13 @@
 /* The agent's life: it goes to the background, listens at its socket, and does what it is asked. */
 #include "cmd/lab/agent_int.h"
 
+#include "base/clock.h"
 #include "base/env.h"
 #include "base/mem.h"
 #include "base/os/fd.h"
 #include "base/os/libc.h"
 #include "base/os/os.h"
 #include "base/os/socket.h"
-#include "base/os/socket_owner.h"
 #include "base/props.h"
 #include "base/say.h"
 #include "base/subprocess.h"
@@ -31,6 +31,8 @@
  * too few controllers are left, those that wait for them wait in vain. */
 #define PATIENCE_MS 10000
 #define PATIENCE_VAIN_MS 1000
+/* After this time, another node may have reused the port of a scanned socket. */
+#define SOCKETS_AGE_MS_MAX 1000
 
 /* One who asked. */
 struct asking {
@@ -50,6 +52,9 @@ struct path {
 	const struct agent *agent;
 	int from, to;
 	struct interceptor *interceptor; /* at a client listener */
+	bool is_unidentified;            /* `link` is in the agent's list, and `from` is unknown */
+	struct list_node link;
+	struct sockaddr_in peer, own;
 };
 
 static struct path *path_new(const struct agent *a, int from, const struct node_status *to)
@@ -77,6 +82,8 @@ static void path_free(void *connection)
 {
 	struct path *path = connection;
 
+	if (path->is_unidentified)
+		list_remove(&path->link);
 	interceptor_free(path->interceptor);
 	free(path);
 }
@@ -89,18 +96,61 @@ static size_t path_bytes(void *connection, bool is_response, uint8_t *data, size
 	return interceptor_bytes(path->interceptor, is_response, data, len, out);
 }
 
+static bool network_has_fault(const struct agent *a)
+{
+	for (int end = 0; end < LAB_ENDS_MAX; end++)
+		if (a->nodes[end].delay_ms > 0)
+			return true;
+	return a->cuts.group_count > 0;
+}
+
+static void network_scan(struct agent *a)
+{
+	pid_t pids[LAB_ENDS_MAX] = {0};
+
+	for (int end = 1; end < LAB_ENDS_MAX; end++)
+		pids[end] = a->nodes[end].pid;
+	os_socket_owners_scan(&a->sockets, pids, LAB_ENDS_MAX);
+	a->sockets_scanned_ms = clock_mono_ms();
+}
+
+/* Finds the source of each connection, which only a fault needs. N nodes have about N * N
+ * connections, so one scan serves all of them, and also those that wait to be accepted. */
+static void network_identify(struct agent *a)
+{
+	bool has_scanned = false;
+	struct path *path;
+
+	if (!network_has_fault(a))
+		return;
+	if (clock_mono_ms() - a->sockets_scanned_ms > SOCKETS_AGE_MS_MAX)
+		os_socket_owners_fini(&a->sockets);
+	LIST_FOREACH (&a->unidentified, path, struct path, link) {
+		int end = os_socket_owners_find(&a->sockets, &path->peer, &path->own);
+
+		if (end < 0 && !has_scanned) {
+			network_scan(a);
+			has_scanned = true;
+			end = os_socket_owners_find(&a->sockets, &path->peer, &path->own);
+		}
+		path->from = end > 0 ? end : END_CLIENTS;
+		path->is_unidentified = false;
+		list_remove(&path->link);
+	}
+}
+
 static void *path_of_node(void *ctx, void *owner, const struct sockaddr *peer,
 			  const struct sockaddr *own)
 {
-	const struct agent *a = ctx;
-	pid_t pids[LAB_ENDS_MAX] = {0};
-	int end;
+	struct agent *a = ctx;
+	struct path *path = path_new(a, END_CLIENTS, owner);
 
-	for (int i = 1; i < LAB_ENDS_MAX; i++)
-		pids[i] = a->nodes[i].pid;
-	end = os_socket_owner((const struct sockaddr_in *)(const void *)peer,
-			      (const struct sockaddr_in *)(const void *)own, pids, LAB_ENDS_MAX);
-	return path_new(a, end > 0 ? end : END_CLIENTS, owner);
+	memcpy(&path->peer, peer, sizeof(path->peer));
+	memcpy(&path->own, own, sizeof(path->own));
+	path->is_unidentified = true;
+	list_push_back(&a->unidentified, &path->link);
+	network_identify(a);
+	return path;
 }
 
 static int64_t path_delay(const void *connection)
@@ -171,6 +221,7 @@ static void network_reserve(const struct lab *lab, unsigned first_node)
 
 static void network_changed(struct agent *a)
 {
+	network_identify(a);
 	for (int d = 0; d < DOOR_COUNT; d++)
 		proxy_changed(a->proxies[d]);
 }
@@ -525,6 +576,7 @@ static int agent_open(struct agent *a, const struct lab *lab, struct err *err)
 	arena_init(&a->scratch);
 	a->lab.arena = &a->scratch;
 	list_init(&a->asking);
+	list_init(&a->unidentified);
 	a->dir_fd = open(lab->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (a->dir_fd < 0)
 		return err_sys(err, -errno, "%s", lab->dir);
@@ -576,6 +628,7 @@ static void agent_live(const struct lab *lab, int ready_fd)
 	uv_loop_close(&a->loop);
 	if (lab->is_temporary)
 		(void)!lab_remove_temporary(lab, NULL);
+	os_socket_owners_fini(&a->sockets);
 	arena_fini(&a->scratch);
 	arena_fini(&a->kept);
 	free(a);

@@ -20,6 +20,7 @@
 #include "cmd/lab/traffic_int.h"
 
 #include "base/list.h"
+#include "base/os/socket_owner.h"
 #include "base/subprocess.h"
 #include "lab/interceptor.h"
 #include "net/proxy.h"
@@ -43,6 +44,9 @@ struct agent {
 	bool is_stopped_by_us[LAB_ENDS_MAX];    /* asked to end: stop, or kill */
 	bool is_killed_by_us[LAB_ENDS_MAX];
 	struct cuts cuts;
+	struct list_node unidentified; /* connections whose source has not been looked up */
+	struct socket_owners sockets;  /* of the nodes, by end */
+	int64_t sockets_scanned_ms;
 	struct request_faults faults;
 	struct request_faults unfired; /* the first of those that heal removed unused */
 	pid_t registry_pid; /* 0: none */

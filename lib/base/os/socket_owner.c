@@ -1,23 +1,31 @@
 #include "base/os/socket_owner.h"
 
+#include "base/mem.h"
 #include "base/os/os.h"
 
 #include <arpa/inet.h>
 #include <dirent.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define ADDR_TEXT_MAX 48
+#define SOCKET_LINK "socket:["
 
 /* A row of /proc/net/tcp or tcp6. */
 struct socket_row {
 	uint64_t inode; /* 0: not found, or closed; then `uid` means nothing */
 	unsigned uid;
+	char local[ADDR_TEXT_MAX], remote[ADDR_TEXT_MAX];
+};
+
+struct owned_socket {
+	struct socket_row row;
+	int owner;
 };
 
 /* Formats an address as in /proc/net/tcp or (`is_v6`) tcp6: each 32-bit word in host byte order. An
@@ -48,26 +56,42 @@ static bool addr_text(const struct sockaddr *address, bool is_v6, char text[ADDR
 	return true;
 }
 
+static FILE *table_open(bool is_v6)
+{
+	return fopen(is_v6 ? "/proc/net/tcp6" : "/proc/net/tcp", "re");
+}
+
 /* "sl local remote state queues timer retransmits uid timeout inode ..." */
+static bool table_next(FILE *f, struct socket_row *row)
+{
+	char line[512];
+
+	while (fgets(line, sizeof(line), f))
+		if (sscanf(line, "%*s %47s %47s %*s %*s %*s %*s %u %*s %" SCNu64, row->local,
+			   row->remote, &row->uid, &row->inode) == 4)
+			return true;
+	return false;
+}
+
+static bool row_has_addresses(const struct socket_row *row, const struct socket_row *wanted)
+{
+	return strcmp(row->local, wanted->local) == 0 && strcmp(row->remote, wanted->remote) == 0;
+}
+
 static struct socket_row table_find(bool is_v6, const struct sockaddr *own,
 				    const struct sockaddr *other)
 {
-	char own_text[ADDR_TEXT_MAX], other_text[ADDR_TEXT_MAX], local[ADDR_TEXT_MAX],
-		remote[ADDR_TEXT_MAX], line[512];
 	struct socket_row found = {0}, row;
 	FILE *f;
 
-	if (!addr_text(own, is_v6, own_text) || !addr_text(other, is_v6, other_text))
+	if (!addr_text(own, is_v6, found.local) || !addr_text(other, is_v6, found.remote))
 		return found;
-	f = fopen(is_v6 ? "/proc/net/tcp6" : "/proc/net/tcp", "re");
+	f = table_open(is_v6);
 	if (!f)
 		return found;
-	while (found.inode == 0 && fgets(line, sizeof(line), f)) {
-		if (sscanf(line, "%*s %47s %47s %*s %*s %*s %*s %u %*s %" SCNu64, local, remote,
-			   &row.uid, &row.inode) == 4 &&
-		    strcmp(local, own_text) == 0 && strcmp(remote, other_text) == 0)
+	while (found.inode == 0 && table_next(f, &row))
+		if (row_has_addresses(&row, &found))
 			found = row;
-	}
 	fclose(f);
 	return found;
 }
@@ -82,41 +106,92 @@ static struct socket_row socket_find(const void *own, const void *other)
 	return row.inode != 0 ? row : table_find(true, own, other);
 }
 
-static bool process_has(pid_t pid, uint64_t inode)
+/* Appends the inodes of the process's sockets. */
+static void owners_add_process(struct socket_owners *owners, size_t *cap, pid_t pid, int owner)
 {
-	char dir[64], wanted[64], path[NAME_MAX + 80], target[64];
-	struct dirent *entry;
-	bool is_there = false;
-	DIR *d;
+	char path[64];
+	DIR *dir;
 
-	snprintf(dir, sizeof(dir), "/proc/%d/fd", (int)pid);
-	snprintf(wanted, sizeof(wanted), "socket:[%" PRIu64 "]", inode);
-	d = opendir(dir);
-	if (!d)
-		return false;
-	while (!is_there && (entry = readdir(d))) {
-		ssize_t len;
+	snprintf(path, sizeof(path), "/proc/%d/fd", (int)pid);
+	dir = opendir(path);
+	if (!dir)
+		return;
+	for (const struct dirent *entry = readdir(dir); entry; entry = readdir(dir)) {
+		char target[64] = {0};
 
-		snprintf(path, sizeof(path), "%s/%s", dir, entry->d_name);
-		len = readlink(path, target, sizeof(target) - 1);
-		if (len <= 0)
+		if (readlinkat(dirfd(dir), entry->d_name, target, sizeof(target) - 1) < 0 ||
+		    strncmp(target, SOCKET_LINK, strlen(SOCKET_LINK)) != 0)
 			continue;
-		target[len] = '\0';
-		is_there = strcmp(target, wanted) == 0;
+		if (owners->count == *cap) {
+			*cap = 2 * *cap + 1;
+			owners->items = xrealloc(owners->items, *cap * sizeof(*owners->items));
+		}
+		owners->items[owners->count++] = (struct owned_socket){
+			.row.inode = strtoull(target + strlen(SOCKET_LINK), NULL, 10),
+			.owner = owner,
+		};
 	}
-	closedir(d);
-	return is_there;
+	closedir(dir);
 }
 
-int os_socket_owner(const struct sockaddr_in *own, const struct sockaddr_in *other,
-		    const pid_t *pids, unsigned count)
+static int inode_order(const void *a, const void *b)
 {
-	uint64_t inode = socket_find(own, other).inode;
+	const struct owned_socket *x = a, *y = b;
 
-	for (unsigned i = 0; inode != 0 && i < count; i++)
-		if (pids[i] > 0 && process_has(pids[i], inode))
-			return (int)i;
+	return (x->row.inode > y->row.inode) - (x->row.inode < y->row.inode);
+}
+
+static void owners_add_addresses(struct socket_owners *owners, bool is_v6)
+{
+	FILE *f = table_open(is_v6);
+	struct owned_socket key;
+
+	if (!f)
+		return;
+	while (table_next(f, &key.row)) {
+		struct owned_socket *owned =
+			bsearch(&key, owners->items, owners->count, sizeof(key), inode_order);
+
+		if (owned)
+			owned->row = key.row;
+	}
+	fclose(f);
+}
+
+void os_socket_owners_scan(struct socket_owners *owners, const pid_t *pids, unsigned count)
+{
+	size_t cap = 0;
+
+	os_socket_owners_fini(owners);
+	for (unsigned i = 0; i < count; i++)
+		if (pids[i] > 0 && os_has_proc())
+			owners_add_process(owners, &cap, pids[i], (int)i);
+	if (owners->count == 0)
+		return;
+	qsort(owners->items, owners->count, sizeof(*owners->items), inode_order);
+	owners_add_addresses(owners, false);
+	owners_add_addresses(owners, true);
+}
+
+int os_socket_owners_find(const struct socket_owners *owners, const struct sockaddr_in *own,
+			  const struct sockaddr_in *other)
+{
+	for (int is_v6 = 0; is_v6 <= 1; is_v6++) {
+		struct socket_row wanted = {0};
+
+		addr_text((const struct sockaddr *)own, is_v6, wanted.local);
+		addr_text((const struct sockaddr *)other, is_v6, wanted.remote);
+		for (size_t i = 0; i < owners->count; i++)
+			if (row_has_addresses(&owners->items[i].row, &wanted))
+				return owners->items[i].owner;
+	}
 	return -1;
+}
+
+void os_socket_owners_fini(struct socket_owners *owners)
+{
+	free(owners->items);
+	*owners = (struct socket_owners){0};
 }
 
 bool os_socket_peer_is_user(int fd, uid_t uid)

@@ -8,10 +8,21 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* The index of the process that owns the socket with the address `own`, connected to `other`; -1 if
- * none does. Pids of 0 are skipped. */
-int os_socket_owner(const struct sockaddr_in *own, const struct sockaddr_in *other,
-		    const pid_t *pids, unsigned count);
+/* A snapshot of the TCP sockets of some processes. It is empty if zeroed. */
+struct socket_owners {
+	struct owned_socket *items;
+	size_t count;
+};
+
+/* Replaces the snapshot. This reads all of the machine's sockets and all of the processes'
+ * descriptors, so one scan should serve many lookups. Pids of 0 are skipped. */
+void os_socket_owners_scan(struct socket_owners *owners, const pid_t *pids, unsigned count);
+/* The index of the process that owned the socket with the address `own`, connected to `other`; -1
+ * if none did. */
+int os_socket_owners_find(const struct socket_owners *owners, const struct sockaddr_in *own,
+			  const struct sockaddr_in *other);
+/* Leaves it empty. */
+void os_socket_owners_fini(struct socket_owners *owners);
 
 /* Whether the peer of the connected socket `fd` is an open socket of this machine that `uid`
  * created. False if that cannot be established. */

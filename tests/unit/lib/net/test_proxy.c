@@ -413,6 +413,18 @@ static void a_port_that_is_taken_is_named(void **state)
 	fixture_fini(&f);
 }
 
+static int owner_of(const struct sockaddr_in *own, const struct sockaddr_in *other,
+		    const pid_t *pids, unsigned count)
+{
+	struct socket_owners owners = {0};
+	int owner;
+
+	os_socket_owners_scan(&owners, pids, count);
+	owner = os_socket_owners_find(&owners, own, other);
+	os_socket_owners_fini(&owners);
+	return owner;
+}
+
 /* ---- Who connects ------------------------------------------------------------------------- */
 
 static void the_process_of_a_connection_is_found(void **state)
@@ -440,12 +452,12 @@ static void the_process_of_a_connection_is_found(void **state)
 	fd = accept(listening, (struct sockaddr *)&own, &len);
 	assert_true(fd >= 0);
 	assert_int_equal(getsockname(fd, (struct sockaddr *)&other, &len), 0);
-	assert_int_equal(os_socket_owner(&own, &other, (pid_t[]){0, getpid(), child}, 3), 2);
-	assert_int_equal(os_socket_owner(&own, &other, (pid_t[]){getpid()}, 1), -1);
+	assert_int_equal(owner_of(&own, &other, (pid_t[]){0, getpid(), child}, 3), 2);
+	assert_int_equal(owner_of(&own, &other, (pid_t[]){getpid()}, 1), -1);
 	/* The other end of it is ours. */
-	assert_int_equal(os_socket_owner(&other, &own, (pid_t[]){child, getpid()}, 2), 1);
+	assert_int_equal(owner_of(&other, &own, (pid_t[]){child, getpid()}, 2), 1);
 	own.sin_port = htons(1);
-	assert_int_equal(os_socket_owner(&own, &other, (pid_t[]){getpid(), child}, 2), -1);
+	assert_int_equal(owner_of(&own, &other, (pid_t[]){getpid(), child}, 2), -1);
 	close(pipe_fds[1]);
 	assert_int_equal(waitpid(child, NULL, 0), child);
 	close(fd);
