@@ -309,6 +309,10 @@ static void node_props(const struct lab *lab, const struct lab_node *node, struc
 		  arena_printf(a, "%u", copies));
 	props_set(p, "share.coordinator.state.topic.min.isr", arena_printf(a, "%u", least));
 	props_set(p, "share.coordinator.state.topic.num.partitions", "5");
+	/* Every node syncs each no-op record, and failover does not depend on them. A single
+	 * node writes none unless this is set. */
+	if (lab->node_count > 1)
+		props_set(p, "metadata.max.idle.interval.ms", "5000");
 	/* Kafka computes at most one assignment a second, which every test would wait for. */
 	if (lab->is_temporary) {
 		props_set(p, "group.consumer.assignment.interval.ms", "0");
