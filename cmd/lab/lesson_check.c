@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #define TEXT_BYTES_MAX (1 << 20)
+#define DIGITS "0123456789"
 
 /* The result of a check, for the placeholders {count}, {answer} and {1} to {9}. */
 struct seen {
@@ -240,6 +241,29 @@ static const char *trimmed(struct arena *a, const char *text)
 	return arena_strndup(a, text, len);
 }
 
+/* The only number of an answer such as "partition 0" or "6 records", or NULL. */
+static const char *answer_number(struct arena *a, const char *answer)
+{
+	const char *start = answer + strcspn(answer, DIGITS), *end = start + strspn(start, DIGITS);
+	const bool is_word = (start == answer || strchr(" :=#", start[-1])) && strchr(" .", *end);
+
+	if (start == end || !is_word || strpbrk(end, DIGITS) || (start == answer && !*end))
+		return NULL;
+	return arena_strndup(a, start, (size_t)(end - start));
+}
+
+static void judge_answer(const struct lesson_step *step, const struct lab *lab, const char *answer,
+			 struct arena *a, struct lesson_verdict *out)
+{
+	out->is_ok = true;
+	out->found = "";
+	if (step->choice_count > 0)
+		judge_choice(step, answer, a, out);
+	for (unsigned i = 0; i < step->check_count && out->is_ok; i++)
+		if (step->checks[i].judges_answer)
+			say(out, a, check_run(&step->checks[i], lab, answer, a, out));
+}
+
 void lesson_check(const struct lesson_step *step, const struct lab *lab, const char *answer,
 		  struct arena *a, struct lesson_verdict *out)
 {
@@ -260,10 +284,10 @@ void lesson_check(const struct lesson_step *step, const struct lab *lab, const c
 		out->is_unanswered = true;
 		return;
 	}
-	out->found = "";
-	if (step->choice_count > 0)
-		judge_choice(step, answer, a, out);
-	for (unsigned i = 0; i < step->check_count && out->is_ok; i++)
-		if (step->checks[i].judges_answer)
-			say(out, a, check_run(&step->checks[i], lab, answer, a, out));
+	judge_answer(step, lab, answer, a, out);
+	if (out->is_ok || step->choice_count > 0)
+		return;
+	answer = answer_number(a, answer);
+	if (answer)
+		judge_answer(step, lab, answer, a, out);
 }

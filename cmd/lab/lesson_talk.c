@@ -39,6 +39,7 @@ static const char prompt_help[] =
 	"  Tab            fill in the step's command\n"
 	"  hint           show what is missing, and the step's command\n"
 	"  skip           go to the next step\n"
+	"  back           go to the previous step\n"
 	"  apache         switch between kavka's and Apache's command lines\n"
 	"  echo TEXT | COMMAND\n"
 	"                 give a command its input\n"
@@ -60,7 +61,7 @@ struct talk {
 	const struct lesson_step *step;
 	struct arena scratch; /* of a step */
 	bool is_done;         /* the step is complete, except for its question */
-	bool is_skipped;
+	bool is_skipped, goes_back;
 	bool is_over;        /* the student has quit */
 	bool shows_apache;   /* Apache's command lines replace kavka's */
 	const char *command; /* the one that is shown; NULL: none */
@@ -487,6 +488,11 @@ static bool take_line(struct talk *t, const char *line)
 		return false;
 	if (line_is(line, "quit exit")) {
 		t->is_over = true;
+	} else if (line_is(line, "back")) {
+		t->goes_back = t->step > t->lesson->steps;
+		if (!t->goes_back)
+			print_text("This is the first step.\n");
+		return t->goes_back;
 	} else if (line_is(line, "help ?")) {
 		say_text(prompt_help, TONE_PLAIN);
 	} else if (line_is(line, "hint")) {
@@ -519,7 +525,7 @@ static void step_do(struct talk *t, unsigned index)
 	bool is_past = false;
 
 	t->step = &t->lesson->steps[index];
-	t->is_done = t->is_skipped = false;
+	t->is_done = t->is_skipped = t->goes_back = false;
 	say_step(t);
 	print_flush();
 	look(t, NULL, &v);
@@ -595,7 +601,9 @@ int lesson_talk(struct run *run, const struct lab *lab, const struct lesson *les
 			TONE_DIM);
 	while (at < lesson->step_count && !t.is_over && rc == 0) {
 		step_do(&t, at);
-		if (!t.is_over)
+		if (t.goes_back)
+			at--;
+		else if (!t.is_over)
 			rc = lesson_note_step(lab, lesson, ++at, !t.is_skipped, &err);
 		arena_reset(&t.scratch);
 	}

@@ -122,6 +122,13 @@ setup_file()
 	[[ $output != *"shell syntax"* ]]
 }
 
+@test "lesson: back returns to the previous step, and completes none" {
+	printf 'title: Back\nstep: One.\nstep: Two.\n' >back.txt
+	run -7 kavka lab lesson back.txt --step 2 <<<$'back\nback'
+	[[ $output == *"2 of 2"*"1 of 2"*"This is the first step."* ]]
+	run ! grep -s back "$homes/owner/state/kavka/labs/lab/lessons.properties"
+}
+
 @test "lesson: --jq sees records, but neither the environment nor a file" {
 	query() { answer_from "kavka consumer sandbox --from-beginning -e -q --key a --jq '$1'"; }
 	kavka topics create sandbox --wait

@@ -263,6 +263,9 @@ take_topics()
 	act 2
 	partition=$(answer_from "kavka consumer ${prefix:-}orders --from-beginning -e -q -f '%p\n'")
 	incomplete 3 9
+	incomplete 3 "partition 9"
+	incomplete 3 "0, 1 or 2"
+	check 3 "partition ${partition:0:1}"
 	look 3 " ${partition:0:1} "
 	has_printed '*tea*'
 	quiz 4
