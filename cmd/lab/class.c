@@ -257,7 +257,9 @@ int class_enrol(struct run *run, const struct lab *lab, const struct class_names
 	props_fini(&ids);
 	if (rc == 0)
 		roster_note_unlisted(&roster, run);
-	*count = roster.count;
+	*count = 0;
+	for (unsigned i = 0; i < roster.count; i++)
+		*count += !roster.students[i].is_removed;
 	added = (struct class_roster){roster.students + first, roster.count - first};
 	if (rc < 0)
 		return rc;
@@ -346,6 +348,26 @@ int class_choose(struct run *run, unsigned first_word, const struct lab *lab,
 	return 0;
 }
 
+/* class_choose() without the students who were removed. */
+static int class_choose_enrolled(struct run *run, const struct lab *lab,
+				 struct class_roster *chosen, struct err *err)
+{
+	unsigned count = 0;
+	int rc = class_choose(run, 0, lab, chosen, err);
+
+	for (unsigned i = 0; i < chosen->count && rc == 0; i++) {
+		if (!chosen->students[i].is_removed)
+			chosen->students[count++] = chosen->students[i];
+		else if (run->word_count > 0)
+			rc = err_set(
+				err, E_NOT_FOUND,
+				"student '%s' was removed (kavka lab password readmits a student)",
+				chosen->students[i].user);
+	}
+	chosen->count = count;
+	return rc;
+}
+
 /* Connects as the administrator, or fails at once if the lab is down. */
 static int class_connect_running(struct connection *out, const struct lab *lab, struct err *err)
 {
@@ -373,6 +395,8 @@ static const char *preview_status(const struct student *student, bool is_new)
 {
 	if (is_new)
 		return "new";
+	if (student->is_removed)
+		return "removed";
 	if (student->former_name)
 		return "renamed";
 	return student->is_listed ? "enrolled" : "unlisted";
@@ -478,14 +502,16 @@ int lab_invite_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = class_open(&lab, run, args, &err);
 	if (rc == 0)
-		rc = class_choose(run, 0, &lab, &roster, &err);
+		rc = class_choose_enrolled(run, &lab, &roster, &err);
 	if (rc == 0)
 		rc = invite_print(run, &lab, &roster, format, &err);
 	return lab_end(run, rc, &err);
 }
 
-/* The cluster comes first: if it refuses, the old password is still the one on the roster. */
-static int password_reset(const struct lab *lab, struct student *student, struct err *err)
+/* The cluster comes first: if it refuses, the old password is still the one on the roster.
+ * A removed student's new password is in no invitation or client config, but grading uses it. */
+static int password_reset(const struct lab *lab, struct student *student, bool removes,
+			  struct err *err)
 {
 	const struct class_roster changed = {student, 1};
 	struct connection connection;
@@ -505,7 +531,9 @@ static int password_reset(const struct lab *lab, struct student *student, struct
 		if (strcmp(roster.students[i].user, student->user) == 0)
 			roster.students[i].password = student->password;
 	rc = roster_save(&roster, lab, err);
-	return rc < 0 ? rc : enrol_files(lab, &changed, err);
+	if (rc == 0 && !removes)
+		rc = enrol_files(lab, &changed, err);
+	return rc < 0 ? rc : roster_set_removed(lab, student->user, removes, err);
 }
 
 int lab_password_run(struct run *run, void *data)
@@ -526,7 +554,7 @@ int lab_password_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = class_choose(run, 0, &lab, &chosen, &err);
 	if (rc == 0 && chosen.count == 1)
-		rc = password_reset(&lab, chosen.students, &err);
+		rc = password_reset(&lab, chosen.students, false, &err);
 	if (rc == 0)
 		rc = invite_print(run, &lab, &chosen, format, &err);
 	return lab_end(run, rc, &err);
@@ -685,6 +713,29 @@ static void students_table(struct arena *a, const struct class_roster *roster,
 	grid_print(&grid);
 }
 
+static int students_remove(struct run *run, const struct lab_args *args, struct err *err)
+{
+	struct class_roster chosen = {0};
+	struct lab lab;
+	int rc = opt_conflict(run, "remove", "output json", err);
+
+	if (run->word_count == 0)
+		return err_set(err, E_USAGE, "--remove requires a user");
+	if (rc == 0)
+		rc = class_open(&lab, run, args, err);
+	if (rc == 0)
+		rc = class_lock(&lab, err);
+	if (rc == 0)
+		rc = class_choose(run, 0, &lab, &chosen, err);
+	for (unsigned i = 0; i < chosen.count && rc == 0; i++) {
+		rc = password_reset(&lab, &chosen.students[i], true, err);
+		if (rc == 0)
+			output_say("removed %s, whose grades and topics are kept\n",
+				   chosen.students[i].user);
+	}
+	return rc;
+}
+
 int lab_students_run(struct run *run, void *data)
 {
 	const struct lab_args *args = data;
@@ -699,10 +750,12 @@ int lab_students_run(struct run *run, void *data)
 	struct lab lab;
 	int rc = output_format(&args->output, &format, &err);
 
+	if (rc == 0 && args->remove)
+		return lab_end(run, students_remove(run, args, &err), &err);
 	if (rc == 0)
 		rc = class_open(&lab, run, args, &err);
 	if (rc == 0)
-		rc = class_choose(run, 0, &lab, &roster, &err);
+		rc = class_choose_enrolled(run, &lab, &roster, &err);
 	if (rc == 0)
 		rc = lesson_read_all(&lessons, &lesson_count, &lab, &err);
 	if (rc == 0)

@@ -277,6 +277,29 @@ static void assign_note_obstacles(const struct run *run, const struct lab *lab,
 				    i + 1);
 }
 
+static void assign_note_expiring(struct run *run, const struct lesson *lesson)
+{
+	for (unsigned i = 0; i < lesson->step_count; i++) {
+		const struct lesson_step *step = &lesson->steps[i];
+
+		for (unsigned k = 0; k < step->check_count && !step->is_transient; k++) {
+			const struct lesson_check *check = &step->checks[k];
+			struct lesson_line line;
+			struct err why = {0};
+
+			if (check->judges_answer ||
+			    lesson_line_parse(&line, &run->arena, NULL, check->command, &why) < 0 ||
+			    !line.expiring)
+				continue;
+			output_note(run,
+				    "step %u depends on %s (line %u), so correct work may fail at "
+				    "the deadline: check evidence that does not expire, or add "
+				    "'evidence: transient'",
+				    i + 1, line.expiring, check->line);
+		}
+	}
+}
+
 /* Adds the student to `users[i]` if `text`, a new version of the lesson, has no step that the
  * recorded pass of step i would count for. */
 static int assign_find_discarded(struct lab lab, const struct rubric *old, const char *text,
@@ -345,7 +368,7 @@ static int assign_publish(struct run *run, const struct lab *lab, const char *pa
 	if (rc < 0)
 		return err_sys(err, rc, "%s", path);
 	rc = lesson_parse(&lesson, lab->arena, path, (struct str){contents, len}, student, err);
-	text = arena_strndup(lab->arena, contents, len);
+	text = lesson.source;
 	free(contents);
 	if (rc == 0)
 		rc = assign_check_name(lab, name, err);
@@ -356,6 +379,7 @@ static int assign_publish(struct run *run, const struct lab *lab, const char *pa
 	is_update = class_assigned_text(lab, name) != NULL;
 	if (is_update && assign_warn_discarded(run, lab, name, text, roster, &why) < 0)
 		output_warn(run, "this edit may discard recorded passes: %s", err_message(&why));
+	assign_note_expiring(run, &lesson);
 	if (is_dry_run) {
 		output_say("would %s %s\n", is_update ? "update" : "assign", name);
 		return 0;
@@ -383,7 +407,9 @@ static int assign_withdraw(const struct lab *lab, const char *name, struct err *
 		return err_set(err, E_NOT_FOUND,
 			       "lesson '%s' is not assigned (kavka lab lesson --list shows them)",
 			       name);
-	rc = topic_write(lab, name, NULL, err);
+	rc = class_record_keep_lesson(lab, name, class_assigned_text(lab, name), err);
+	if (rc == 0)
+		rc = topic_write(lab, name, NULL, err);
 	if (rc == 0)
 		output_say("withdrew %s\n", name);
 	return rc;

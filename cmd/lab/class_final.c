@@ -111,7 +111,7 @@ static int finals_write(const char *path, const json_t *by_user, struct err *err
 	int rc;
 
 	if (json_object_size(by_user) == 0)
-		return unlink(path) < 0 ? err_sys(err, -errno, "%s", path) : 0;
+		return unlink(path) < 0 && errno != ENOENT ? err_sys(err, -errno, "%s", path) : 0;
 	text = json_dumps(by_user, JSON_INDENT(1));
 	rc = text ? secure_write(path, text, err) : err_sys(err, -ENOMEM, "%s", path);
 	free(text);
@@ -126,7 +126,7 @@ int finals_freeze(struct finals *f, struct grade *grades, size_t count, const ch
 	if (rc < 0)
 		return rc;
 	for (struct grade *grade = grades; grade < grades + count; grade++) {
-		if (grade->final_at)
+		if (grade->final_at || grade_count(grade, STEP_UNKNOWN) > 0)
 			continue;
 		grade->final_at = now;
 		json_object_set_new(f->by_user, grade->student->user, grade_encode(grade));

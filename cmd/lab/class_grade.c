@@ -1,4 +1,4 @@
-/* Runs a lesson's checks for each student, on the teacher's machine.
+/* Runs a lesson's checks for a student, on the teacher's machine or as the student's preview.
  *
  * A step passes if the cluster shows it now, or did in an earlier run (class_record.c): nothing
  * that a student reports is read. Checks run with the student's credentials, so they see what the
@@ -12,6 +12,8 @@
 #include "cmd/lab/class_grade.h"
 
 #include "cmd/lab/secure.h"
+
+#include <stdlib.h>
 
 const char *const step_result_names[] = {"ungraded", "passed", "failed", "unknown"};
 
@@ -91,6 +93,7 @@ int rubric_make(struct rubric *out, const struct lab *lab, const char *name, con
 	*out = (struct rubric){
 		.lesson = lesson.name,
 		.operand = name,
+		.source = lesson.source,
 		.step_count = lesson.step_count,
 		.is_single_step = only_step > 0,
 	};
@@ -126,28 +129,49 @@ void rubric_explain(const struct run *run, const struct rubric *rubric)
 /* ---- Grading ----------------------------------------------------------------------------------
  */
 
-/* Writes the view's client config. It keeps a consumer from creating the topic that the student
- * should have created. */
-static int view_open(const struct lab *view, const struct lab *lab, const struct student *student,
-		     struct err *err)
+/* The text of the student's client config: from the roster, or as `lab join` stored it. */
+static int student_config(const char **out, const struct lab *lab, const struct student *student,
+			  struct err *err)
 {
-	struct arena *a = view->arena;
+	struct arena *a = lab->arena;
 	struct class_login login = {
 		.user = student->user,
 		.password = student->password,
 		.servers = lab_bootstrap(lab),
 	};
-	int rc = secure_authority(lab, &login.authority, err);
+	char *text;
+	size_t len;
+	int rc;
+
+	if (!lab->student) {
+		rc = secure_authority(lab, &login.authority, err);
+		if (rc == 0)
+			*out = arena_printf(a, "%s%s", class_login_config(a, &login),
+					    listen_client_config(lab));
+		return rc;
+	}
+	rc = props_read_text(lab_path(lab, CLASS_CLIENT ".properties"), &text, &len, err);
+	if (rc == 0) {
+		*out = arena_strndup(a, text, len);
+		free(text);
+	}
+	return rc;
+}
+
+/* Writes the view's client config. It keeps a consumer from creating the topic that the student
+ * should have created. */
+static int view_open(const struct lab *view, const struct lab *lab, const struct student *student,
+		     struct err *err)
+{
+	const char *config = "";
+	int rc = student_config(&config, lab, student, err);
 
 	if (rc == 0)
 		rc = lab_make_dir(view->dir, err);
 	if (rc < 0)
 		return rc;
-	return secure_write_shared(view, CLASS_CLIENT ".properties",
-				   arena_printf(a, "%s%sallow.auto.create.topics=false\n",
-						class_login_config(a, &login),
-						listen_client_config(lab)),
-				   err);
+	config = arena_printf(view->arena, "%s\nallow.auto.create.topics=false\n", config);
+	return secure_write_shared(view, CLASS_CLIENT ".properties", config, err);
 }
 
 /* Neither the exit status of Apache's tools nor an expected failure distinguishes an outage from

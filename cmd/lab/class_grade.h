@@ -3,6 +3,7 @@
  *	class_sheet.c	the subcommand: which lessons and students, and where each grade comes from
  *	class_grade.c	which steps are graded, and their checks for one student
  *	class_final.c	the grades that are frozen
+ *	class_preview.c	a student's own preview
  *	class_report.c	tables, JSON, CSV and notes
  *
  * Until it is final, a grade accumulates the passes that any run has seen, so it depends on when
@@ -24,7 +25,7 @@ struct grade {
 	const char *lesson;
 	const struct student *student;
 	const char *final_at; /* NULL: it is not final */
-	bool lacks_rubric;    /* the lesson is gone, and only the number of passes is known */
+	bool lacks_rubric;    /* no check can run, and only the recorded passes count */
 	unsigned step_count;
 	enum step_result results[LESSON_STEPS_MAX];
 	enum step_result current[LESSON_STEPS_MAX]; /* disregarding what is recorded or frozen */
@@ -40,6 +41,7 @@ struct grade {
 struct rubric {
 	const char *lesson;
 	const char *operand; /* its name, number or path, as given */
+	const char *source;  /* its text */
 	unsigned step_count, graded_count;
 	bool is_single_step; /* --step, which judges only the present state */
 	bool is_dry_run;     /* no pass is recorded */
@@ -59,7 +61,8 @@ MUST_USE int rubric_make(struct rubric *out, const struct lab *lab, const char *
 			 const char *student, int64_t only_step, struct err *err);
 /* Notes the steps that are not graded. */
 void rubric_explain(const struct run *run, const struct rubric *rubric);
-/* Also records the new passes. The strings are in the lab's arena. */
+/* Computes the grade for every view and export, and records the new passes. `lab` is the
+ * teacher's, or the class as that student has joined it. The strings are in its arena. */
 MUST_USE int grade_student(struct grade *out, const struct lab *lab, const struct rubric *rubric,
 			   const struct student *student, enum grade_basis basis, struct err *err);
 unsigned grade_count(const struct grade *grade, enum step_result result);
@@ -81,7 +84,7 @@ void finals_close(struct finals *f);
 /* If the student has no final grade, `out` has no steps and no `final_at`. E_MALFORMED. */
 MUST_USE int finals_get(const struct finals *f, const struct student *student, struct grade *out,
 			struct err *err);
-/* Freezes those of the grades that are not final yet: all, or after an error none. */
+/* Freezes those of the grades that are known and not final yet: all, or after an error none. */
 MUST_USE int finals_freeze(struct finals *f, struct grade *grades, size_t count, const char *now,
 			   struct err *err);
 /* Moves these students' grades to a new file, `kept_path`. E_NOT_FOUND: none is final. */
@@ -100,7 +103,17 @@ const char *grades_format_gradebook(struct arena *a, const struct grade *grades,
 /* Of one lesson: late work, passes that no longer hold, and steps that seem to be transient. */
 void grades_explain(struct run *run, const struct rubric *rubric, const struct grade *grades,
 		    size_t count);
-/* Prints an error for each grade that is unknown, and returns their number. */
+/* The result of each step, with its reason. */
+void grade_print_steps(const struct grade *grade);
+/* Prints an error for each grade that is unknown, and counts those of enrolled students. */
 unsigned grades_report_unknown(const struct run *run, const struct grade *grades, size_t count);
+
+/* ---- class_preview.c ---- */
+
+/* Whether the subcommand is run by a student. If so, `lab` is the class that they have joined. */
+bool preview_locate(struct lab *lab, struct arena *a, const struct lab_args *args);
+/* Returns the exit status. */
+int preview_run(struct run *run, const struct lab *lab, const struct lab_args *args,
+		enum grade_format format);
 
 #endif

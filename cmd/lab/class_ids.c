@@ -74,6 +74,33 @@ bool class_ids_match(struct props *stored, const char *user, struct class_ids id
 	return has_match;
 }
 
+static bool id_is_row_number(const struct class_id *id)
+{
+	return word_in("No no NO Nr nr NR", id->title, strcspn(id->title, "."));
+}
+
+bool class_ids_identify(struct props *stored, const char *user, struct class_ids ids)
+{
+	static const char placeholders[] = "- ? 0 n/a N/A none pending tbd TBD unknown";
+	bool has_address = false, has_id = false;
+
+	for (const struct class_id *id = ids.items; id < ids.items + ids.count; id++) {
+		const char *old = ids_value(stored, user, id->title);
+
+		if (!*old || !*id->value || word_in(placeholders, old, strlen(old)) ||
+		    strcasecmp(id->title, "section") == 0 ||
+		    (id_is_row_number(id) && !id_is_personal(id)))
+			continue;
+		if (strcasecmp(old, id->value) != 0)
+			return false;
+		if (strchr(old, '@'))
+			has_address = true;
+		else
+			has_id = true;
+	}
+	return has_address && has_id;
+}
+
 bool class_ids_conflict(struct props *stored, const char *user, struct class_ids ids)
 {
 	unsigned count = 0;
@@ -149,7 +176,7 @@ const char *class_ids_number(struct class_ids ids)
 	for (const struct class_id *id = ids.items; id < ids.items + ids.count; id++) {
 		if (!*id->value || strchr(id->value, '@') || strcasecmp(id->title, "section") == 0)
 			continue;
-		if (!word_in("No no NO Nr nr NR", id->title, strcspn(id->title, ".")))
+		if (!id_is_row_number(id))
 			return id->value;
 		row_number = id->value;
 	}

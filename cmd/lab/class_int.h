@@ -77,6 +77,7 @@ struct class_names {
 	bool may_have_header; /* the first item is enrolled, but may be a header */
 	int64_t *lines;       /* of each student in the list */
 	const char *columns;  /* what each was used for; NULL if there is only one */
+	int64_t totals_line;  /* of the last row of totals; 0: none */
 	bool is_encoding_assumed;
 	struct class_misreading *misreadings;
 };
@@ -107,6 +108,8 @@ enum column_kind class_title_kind(struct arena *a, const char *text);
 enum column_kind class_title_legacy_kind(struct arena *a, const char *text);
 /* Whether a column has ids or email addresses. */
 bool class_title_is_id(struct arena *a, const char *text);
+/* Whether the text of a row has only numbers and a label such as "Total". */
+bool class_title_is_totals(struct arena *a, const char *text);
 
 /* ---- class_ids.c ---- */
 
@@ -117,6 +120,8 @@ MUST_USE int class_ids_save(const struct props *stored, const struct lab *lab, s
  * `only_personal` ignores row numbers and sections. */
 bool class_ids_match(struct props *stored, const char *user, struct class_ids ids,
 		     bool only_personal);
+/* Whether `ids` have both the user's id and email address, and no id of another person. */
+bool class_ids_identify(struct props *stored, const char *user, struct class_ids ids);
 /* Whether `ids` are another person's: several differ from the user's. One may be a correction. */
 bool class_ids_conflict(struct props *stored, const char *user, struct class_ids ids);
 /* Notes each value that replaces another. An empty one replaces none. */
@@ -139,6 +144,7 @@ struct class_lessons {
 	unsigned count, cap;
 };
 
+bool class_lessons_have(const struct class_lessons *lessons, const char *name);
 void class_lessons_append(struct class_lessons *lessons, struct arena *a, const char *name);
 
 /* The file for the pass of a step (from 0): the same for an assigned lesson and for its file. */
@@ -156,6 +162,10 @@ MUST_USE int class_record_write(const struct lab *view, const char *name, const 
 MUST_USE int class_record_list_passes(const struct lab *lab, const char *user,
 				      struct class_lessons *lessons, struct err *err);
 MUST_USE int class_record_list_finals(const struct lab *lab, struct class_lessons *lessons,
+				      struct err *err);
+/* A copy of a lesson shows which passes count once it is withdrawn or its file is gone. */
+const char *class_record_lesson_path(const struct lab *lab, const char *name);
+MUST_USE int class_record_keep_lesson(const struct lab *lab, const char *name, const char *text,
 				      struct err *err);
 /* The time, in ISO 8601. */
 const char *class_record_now(struct arena *a);
@@ -239,6 +249,9 @@ MUST_USE int class_grade_explain(const struct run *run, const struct lab *lab, c
 
 /* ---- class_sheet.c ---- */
 
+/* The lessons that have recorded passes or final grades. */
+MUST_USE int class_sheet_lessons(const struct lab *lab, struct class_lessons *lessons,
+				 struct err *err);
 /* If the lab has grades, saves them where lab_remove() leaves them, and notes the path. The lab
  * may be down. */
 MUST_USE int class_sheet_save(struct run *run, const struct lab *lab, struct err *err);
@@ -249,6 +262,7 @@ MUST_USE int class_sheet_save(struct run *run, const struct lab *lab, struct err
 
 struct student {
 	const char *user, *password, *name;
+	bool is_removed;         /* only grading knows the password */
 	bool is_listed;          /* matched with a name of the list that is being enrolled */
 	const char *former_name; /* if that list corrects it; else NULL */
 };
@@ -267,6 +281,8 @@ struct student *roster_find(const struct class_roster *roster, const char *user)
 /* Adds the students who are new, and sets the ids of all in `stored`. Writes nothing. */
 MUST_USE int roster_merge(struct class_roster *roster, struct props *stored, struct run *run,
 			  const struct class_names *names, struct err *err);
+MUST_USE int roster_set_removed(const struct lab *lab, const char *user, bool is_removed,
+				struct err *err);
 void roster_note_unlisted(const struct class_roster *roster, struct run *run);
 const char *roster_new_password(struct arena *a);
 bool class_has_students(const struct lab *lab);

@@ -200,6 +200,15 @@ static bool row_describes_assignments(const struct csv_row *row)
 	return false;
 }
 
+static bool row_is_totals(struct arena *a, const struct csv_row *row)
+{
+	struct text_list cells = text_list_of(a, " ");
+
+	for (size_t i = 0; i < MIN(row->count, (size_t)COLUMNS_MAX); i++)
+		text_list_add(&cells, "%s", row->cells[i].text.data);
+	return class_title_is_totals(a, cells.text);
+}
+
 /* The number of lines above the row with the most column titles. Each line is read afresh, because
  * a caption does not show the delimiter. A single title may be a surname ("Test,User"), and counts
  * further down only if the list begins with a single cell, as a caption does. Without known
@@ -363,6 +372,11 @@ static int list_parse(struct class_names *names, struct arena *a, struct str tex
 			rc = 0;
 			continue;
 		}
+		if (names->count > 0 && row_is_totals(a, &row)) {
+			names->totals_line = row.line;
+			rc = 0;
+			continue;
+		}
 		columns = titled ? titled : row_columns(a, &row, value_kind);
 		rc = row_take(names, a, &row, columns, err);
 		if (names->count > index) {
@@ -522,6 +536,9 @@ void class_names_explain(const struct run *run, const struct class_names *names)
 			    names->items[sample]);
 	if (names->header)
 		output_note(run, "the list has a header, which is not enrolled: %s", names->header);
+	if (names->totals_line)
+		output_note(run, "line %lld has totals, and is not enrolled",
+			    (long long)names->totals_line);
 	if (names->columns)
 		output_note(run, "%s", names->columns);
 	if (names->may_have_header)

@@ -21,6 +21,7 @@
 
 #define TIME_BYTES_MAX 64
 #define PASS_SUFFIX ".passed"
+#define LESSONS_DIR "secure/lessons"
 
 /* log.retention.hours yields to log.retention.minutes and log.retention.ms. */
 static const struct {
@@ -30,7 +31,34 @@ static const struct {
 	{"log.cleaner.delete.retention.ms", "31536000000"},
 };
 
-static uint32_t record_checksum(struct arena *a, const struct lesson_step *step)
+/* A built-in step whose checks have changed is still identified by its first ones, so that it keeps
+ * its recorded passes. They are in the form that record_checksum() builds. */
+static const struct {
+	const char *lesson;
+	unsigned step; /* from 1 */
+	const char *checks;
+} first_checks[] = {
+	{"compaction", 3,
+	 "kavka consumer {prefix}prices --from-beginning --exit --grep-key '^bread$'\n>1 0 \n"
+	 "kavka consumer {prefix}prices --from-beginning --exit --grep-key '^tea$'\n<1 0 ^\\d\n"},
+	{"exactly-once", 2,
+	 "kavka transactions list\n=1 0 ^{prefix}bank\\s\n"
+	 "kavka consumer {prefix}accounts --from-beginning --exit "
+	 "--isolation-level read_committed\n>2 0 10\n"},
+	{"exactly-once", 3,
+	 "kavka consumer {prefix}accounts --from-beginning --exit\n>1 0 oops\n"
+	 "kavka consumer {prefix}accounts --from-beginning --exit "
+	 "--isolation-level read_committed\n=0 0 oops\n"
+	 "kavka transactions list\n=1 0 ^{prefix}bank\\s.*CompleteAbort\n"},
+	{"lag", 6,
+	 "kavka groups describe {prefix}archiver\n"
+	 "=1 0 ^{prefix}archiver +{prefix}readings +0 +([89]|\\d\\d+) +\\d+ +0\\s\n"},
+	{"tiered-storage", 3,
+	 "kavka offsets {prefix}history --time earliest-local\n"
+	 "=1 0 ^{prefix}history:0:([1-9]\\d*)$\n"},
+};
+
+static uint32_t record_checksum(struct arena *a, const struct lesson *lesson, unsigned index)
 {
 	static const char signs[] = {
 		[WANT_EXACTLY] = '=',
@@ -38,6 +66,7 @@ static uint32_t record_checksum(struct arena *a, const struct lesson_step *step)
 		[WANT_AT_MOST] = '<',
 		[WANT_FAILURE] = '!',
 	};
+	const struct lesson_step *step = &lesson->steps[index];
 	const char *checks = "";
 
 	for (unsigned i = 0; i < step->check_count; i++) {
@@ -49,17 +78,22 @@ static uint32_t record_checksum(struct arena *a, const struct lesson_step *step)
 					     step->checks[i].command, signs[want->how], want->count,
 					     want->is_of_kinds, want->pattern ? want->pattern : "");
 	}
+	for (unsigned i = 0; i < ARRAY_LEN(first_checks); i++)
+		if (first_checks[i].step == index + 1 &&
+		    strcmp(first_checks[i].lesson, lesson->name) == 0)
+			checks = lesson_replace(a, first_checks[i].checks, "{prefix}",
+						lesson->prefix);
 	return crc32c(checks, strlen(checks));
 }
 
 /* Changing the result discards the passes of existing classes. */
 const char *class_record_name(struct arena *a, const struct lesson *lesson, unsigned step)
 {
-	const uint32_t checksum = record_checksum(a, &lesson->steps[step]);
+	const uint32_t checksum = record_checksum(a, lesson, step);
 	unsigned number = 1;
 
 	for (unsigned i = 0; i < step; i++)
-		number += record_checksum(a, &lesson->steps[i]) == checksum;
+		number += record_checksum(a, lesson, i) == checksum;
 	return arena_printf(a, "%s.%08x-%u" PASS_SUFFIX, class_assigned_name(a, lesson->name),
 			    checksum, number);
 }
@@ -112,6 +146,25 @@ int class_record_write(const struct lab *view, const char *name, const char **pa
 	return secure_write_shared(view, name, *passed_at, err);
 }
 
+static const char *record_lesson_file(struct arena *a, const char *name)
+{
+	return arena_printf(a, LESSONS_DIR "/%s", class_assigned_name(a, name));
+}
+
+const char *class_record_lesson_path(const struct lab *lab, const char *name)
+{
+	return lab_path(lab, record_lesson_file(lab->arena, name));
+}
+
+int class_record_keep_lesson(const struct lab *lab, const char *name, const char *text,
+			     struct err *err)
+{
+	int rc = lab_make_dir(lab_path(lab, LESSONS_DIR), err);
+
+	return rc < 0 ? rc
+		      : secure_write_shared(lab, record_lesson_file(lab->arena, name), text, err);
+}
+
 const char *class_record_new_path(struct arena *a, const char *stem, const char *suffix)
 {
 	const char *date = class_record_now(a);
@@ -121,6 +174,14 @@ const char *class_record_new_path(struct arena *a, const char *stem, const char 
 	for (unsigned n = 2; access(path, F_OK) == 0; n++)
 		path = arena_printf(a, "%s-%u%s", dated, n, suffix);
 	return path;
+}
+
+bool class_lessons_have(const struct class_lessons *lessons, const char *name)
+{
+	for (unsigned i = 0; i < lessons->count; i++)
+		if (strcmp(lessons->items[i], name) == 0)
+			return true;
+	return false;
 }
 
 void class_lessons_append(struct class_lessons *lessons, struct arena *a, const char *name)

@@ -171,6 +171,29 @@ static void grades_print_table(struct arena *a, const struct grade *grades, size
 	grid_print(&grid);
 }
 
+void grade_print_steps(const struct grade *grade)
+{
+	static const enum tone tones[] = {
+		[STEP_UNGRADED] = TONE_DIM,
+		[STEP_PASSED] = TONE_GREEN,
+		[STEP_FAILED] = TONE_RED,
+		[STEP_UNKNOWN] = TONE_YELLOW,
+	};
+
+	print_text("%s: %u/%u, %s\n", grade->lesson, grade_count(grade, STEP_PASSED),
+		   grade_total(grade), grade_status(grade));
+	for (unsigned i = 0; i < grade->step_count; i++) {
+		const enum step_result result = grade->results[i];
+
+		if (!grade->messages[i])
+			continue;
+		print_text("  step %-2u %s%-8s%s  ", i + 1, tone_on(tones[result]),
+			   step_result_names[result], tone_off());
+		print_lines(str_of(grade->messages[i]));
+		print_byte('\n');
+	}
+}
+
 static void grade_print_json(const struct grade *grade)
 {
 	struct json_out j = {0};
@@ -313,7 +336,7 @@ unsigned grades_report_unknown(const struct run *run, const struct grade *grades
 				continue;
 			print_error("%s: cannot check step %u of %s for %s: %s\n", run->name, i + 1,
 				    grade->lesson, grade->student->user, grade->messages[i]);
-			unknown_count++;
+			unknown_count += !grade->student->is_removed;
 			break;
 		}
 	}

@@ -32,6 +32,20 @@ bool class_has_students(const struct lab *lab)
 	return lab->is_secure && access(lab_path(lab, ROSTER_FILE), F_OK) == 0;
 }
 
+static const char *removed_path(const struct lab *lab, const char *user)
+{
+	return arena_printf(lab->arena, "%s/secure/students/%s.removed", lab->dir, user);
+}
+
+int roster_set_removed(const struct lab *lab, const char *user, bool is_removed, struct err *err)
+{
+	const char *path = removed_path(lab, user);
+
+	if (is_removed)
+		return secure_write(path, "", err);
+	return unlink(path) < 0 && errno != ENOENT ? err_sys(err, -errno, "%s", path) : 0;
+}
+
 int roster_load(struct class_roster *roster, const struct lab *lab, struct err *err)
 {
 	const char *path = lab_path(lab, ROSTER_FILE);
@@ -55,6 +69,8 @@ int roster_load(struct class_roster *roster, const struct lab *lab, struct err *
 				.user = arena_strdup(a, props.items[i].key),
 				.password = arena_strndup(a, value, (size_t)(space - value)),
 				.name = arena_strdup(a, space + 1),
+				.is_removed =
+					access(removed_path(lab, props.items[i].key), F_OK) == 0,
 			};
 	}
 	props_fini(&props);
@@ -175,6 +191,45 @@ static void roster_correct(struct class_roster *roster, struct props *stored,
 	}
 }
 
+/* The only unmatched student with these ids, or NULL. */
+static struct student *roster_identify(const struct class_roster *roster, struct props *stored,
+				       struct class_ids ids)
+{
+	struct student *found = NULL;
+
+	for (struct student *s = roster->students; s < roster->students + roster->count; s++) {
+		if (s->is_listed || !class_ids_identify(stored, s->user, ids))
+			continue;
+		if (found)
+			return NULL;
+		found = s;
+	}
+	return found;
+}
+
+/* Matches and renames the students whose id and address are on exactly one unmatched row. */
+static void roster_rename(struct class_roster *roster, struct props *stored,
+			  const struct class_names *names, struct student **students)
+{
+	for (unsigned i = 0; i < names->count; i++) {
+		struct student *student =
+			students[i] ? NULL : roster_identify(roster, stored, names->ids[i]);
+		unsigned row_count = 0;
+
+		if (!student)
+			continue;
+		for (unsigned k = 0; k < names->count; k++)
+			row_count += !students[k] &&
+				     class_ids_identify(stored, student->user, names->ids[k]);
+		if (row_count > 1)
+			continue;
+		student->is_listed = true;
+		student->former_name = student->name;
+		student->name = names->items[i];
+		students[i] = student;
+	}
+}
+
 static int roster_add(struct class_roster *roster, struct arena *a, const char *name,
 		      struct err *err)
 {
@@ -207,6 +262,7 @@ int roster_merge(struct class_roster *roster, struct props *stored, struct run *
 	roster_match_rows(roster, stored, names, names->items, students);
 	roster_correct(roster, stored, names, students);
 	roster_match_rows(roster, stored, names, names->legacy_items, students);
+	roster_rename(roster, stored, names, students);
 	for (unsigned i = 0; i < names->count; i++) {
 		const struct student *student = students[i];
 
@@ -220,24 +276,32 @@ int roster_merge(struct class_roster *roster, struct props *stored, struct run *
 		if (student->former_name)
 			output_note(run, "the name of %s changes from %s to %s", student->user,
 				    student->former_name, student->name);
+		if (student->is_removed)
+			output_note(run,
+				    "%s is on this list, but stays removed (kavka lab password "
+				    "readmits a student)",
+				    student->user);
 		class_ids_set(stored, run, student->user, names->ids[i]);
 	}
 	return 0;
 }
 
-/* A student who has left keeps access, and one whose name was corrected now has two users. */
+/* A list may have only the latecomers, so it removes nobody. */
 void roster_note_unlisted(const struct class_roster *roster, struct run *run)
 {
 	const char *users = "";
 	unsigned count = 0;
 
 	for (unsigned i = 0; i < roster->count; i++)
-		if (!roster->students[i].is_listed && count++ < UNLISTED_SHOWN_MAX)
+		if (!roster->students[i].is_listed && !roster->students[i].is_removed &&
+		    count++ < UNLISTED_SHOWN_MAX)
 			users = arena_printf(&run->arena, "%s %s", users, roster->students[i].user);
 	if (count > UNLISTED_SHOWN_MAX)
 		users = arena_printf(&run->arena, "%s and %u more", users,
 				     count - UNLISTED_SHOWN_MAX);
 	if (count > 0)
-		output_note(run, "not on this list, but still enrolled:%s (see man kavka-lab)",
-			    users);
+		output_note(
+			run,
+			"not on this list, but still enrolled:%s (see kavka lab students --remove)",
+			users);
 }

@@ -34,10 +34,8 @@ struct sheet {
 
 static void lessons_add(struct class_lessons *lessons, struct arena *a, const char *name)
 {
-	for (unsigned i = 0; i < lessons->count; i++)
-		if (strcmp(lessons->items[i], name) == 0)
-			return;
-	class_lessons_append(lessons, a, name);
+	if (!class_lessons_have(lessons, name))
+		class_lessons_append(lessons, a, name);
 }
 
 /* week-2 before week-10. */
@@ -70,6 +68,14 @@ static int sheet_stored_lessons(const struct sheet *s, struct class_lessons *les
 		qsort((void *)lessons->items, lessons->count, sizeof(*lessons->items),
 		      s->format == GRADE_GRADEBOOK ? lessons_order : text_order);
 	return rc;
+}
+
+int class_sheet_lessons(const struct lab *lab, struct class_lessons *lessons, struct err *err)
+{
+	struct sheet s = {.lab = lab, .format = GRADE_GRADEBOOK};
+	int rc = roster_load(&s.roster, lab, err);
+
+	return rc < 0 ? rc : sheet_stored_lessons(&s, lessons, err);
 }
 
 static int sheet_choose_lessons(const struct sheet *s, struct class_lessons *lessons,
@@ -140,16 +146,33 @@ static int sheet_check_late(const struct sheet *s, const struct rubric *rubric, 
 	return rc;
 }
 
+/* Releases up to 0.7.0 kept no copy of a lesson, so the passes of all its versions count. */
 static int grade_count_passes(struct grade *grade, const struct lab *lab, struct err *err)
 {
 	const char *name = class_assigned_name(lab->arena, grade->lesson);
 	struct class_lessons lessons = {0};
 	int rc = class_record_list_passes(lab, grade->student->user, &lessons, err);
 
-	grade->lacks_rubric = true;
 	for (unsigned i = 0; i < lessons.count && grade->step_count < LESSON_STEPS_MAX; i++)
 		if (strcmp(lessons.items[i], name) == 0)
 			grade->results[grade->step_count++] = STEP_PASSED;
+	return rc;
+}
+
+/* For a lesson that is gone or has no graded step: the recorded passes of its last version. */
+static int grade_from_records(struct grade *grade, const struct lab *lab, struct rubric rubric,
+			      struct err *err)
+{
+	const char *kept = class_record_lesson_path(lab, grade->lesson);
+	int rc = 0;
+
+	if (!rubric.lesson && access(kept, F_OK) == 0)
+		rc = rubric_make(&rubric, lab, kept, grade->student->user, 0, err);
+	if (rubric.lesson)
+		rc = grade_student(grade, lab, &rubric, grade->student, BASIS_RECORDED, err);
+	else if (rc == 0)
+		rc = grade_count_passes(grade, lab, err);
+	grade->lacks_rubric = true;
 	return rc;
 }
 
@@ -168,7 +191,7 @@ static int sheet_add_student(struct sheet *s, const struct rubric *rubric,
 	} else if (rubric->graded_count == 0) {
 		if (s->format != GRADE_GRADEBOOK || s->args->step || s->args->is_final)
 			return 0;
-		rc = grade_count_passes(grade, s->lab, err);
+		rc = grade_from_records(grade, s->lab, *rubric, err);
 	} else if (s->outage.code) {
 		*err = s->outage;
 		return err->code;
@@ -189,6 +212,9 @@ static int sheet_add_lesson(struct sheet *s, const char *name, struct err *err)
 
 	if (rc == 0 && explains)
 		rubric_explain(s->run, &rubric);
+	if (rc == 0 && explains && rubric.lesson && !rubric.is_dry_run && !s->outage.code &&
+	    !lesson_is_built_in(s->lab->arena, rubric.lesson))
+		rc = class_record_keep_lesson(s->lab, rubric.lesson, rubric.source, err);
 	for (unsigned i = 0; i < s->roster.count && rc == 0; i++)
 		rc = sheet_add_student(s, &rubric, &finals, &s->roster.students[i], err);
 	if (rc == 0 && explains && rubric.graded_count > 0)
@@ -244,7 +270,7 @@ static int sheet_freeze(struct sheet *s, const char *now, struct err *err)
 	int rc;
 
 	for (const struct grade *grade = s->grades; grade < s->grades + s->count; grade++) {
-		if (grade_count(grade, STEP_UNKNOWN) > 0) {
+		if (grade_count(grade, STEP_UNKNOWN) > 0 && !grade->student->is_removed) {
 			print_error("%s: nothing is frozen: a check could not run\n", s->run->name);
 			return 0;
 		}
@@ -364,6 +390,8 @@ int lab_grade_run(struct run *run, void *data)
 	};
 	int rc = sheet_check_args(&s, &err);
 
+	if (rc == 0 && preview_locate(&lab, &run->arena, args))
+		return preview_run(run, &lab, args, s.format);
 	if (rc == 0)
 		rc = class_open(&lab, run, args, &err);
 	if (rc == 0 && (args->is_final || args->reopens))

@@ -132,6 +132,32 @@ bool class_title_is_id(struct arena *a, const char *text)
 	return false;
 }
 
+bool class_title_is_totals(struct arena *a, const char *text)
+{
+	static const char labels[] =
+		"total totals subtotal sum count average averages summe gesamt anzahl durchschnitt "
+		"mittelwert totaal totalt yhteensa totale totales moyenne promedio celkem soucet "
+		"prumer spolu razem osszesen toplam itogo vsego 合计 总计 合計 합계";
+	static const char qualifiers[] =
+		"grand overall class group number of students participants";
+	char *rest = arena_strdup(a, text);
+	bool has_label = false;
+
+	while (rest) {
+		const char *word = strsep(&rest, SEPARATORS "%=");
+		const char *latin = class_user_of(a, word, CLASS_ALL_SCRIPTS);
+
+		if (*latin)
+			word = latin;
+		if (!word[strspn(word, "0123456789")] || word_in(qualifiers, word, strlen(word)))
+			continue;
+		if (!word_in(labels, word, strlen(word)))
+			return false;
+		has_label = true;
+	}
+	return has_label;
+}
+
 enum column_kind class_title_legacy_kind(struct arena *a, const char *text)
 {
 	const char *title = class_user_of(a, text, CLASS_LATIN_SCRIPT);

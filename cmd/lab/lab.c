@@ -73,6 +73,13 @@ static const struct opt ps_opts[] = {
 static const struct opt list_opts[] = {OPTS_OUTPUT, OPT_END};
 
 static const struct opt class_opts[] = {OPTS_LAB, OPTS_OUTPUT, OPT_END};
+static const struct opt students_opts[] = {
+	OPTS_LAB,
+	OPTS_OUTPUT,
+	{"remove", OPT_FLAG, AT(remove), .summary = "Remove the named students",
+	 .help = "Revoke the logins of the named students, and keep their grades and topics."},
+	OPT_END,
+};
 static const struct opt join_opts[] = {
 	{"name", OPT_STRING, AT(name), .arg = "name",
 	 .help = "The name of the profile to create; defaults to class."},
@@ -216,8 +223,8 @@ static const struct command *const lab_verbs[] = {
 	    .summary = "print each student's join command"),
 	SUB("join", join_opts, lab_join_run, .words = "invitation",
 	    .summary = "join a teacher's lab as a student"),
-	SUB("students", class_opts, lab_students_run, .words = "[user ...]",
-	    .summary = "show the students and their progress"),
+	SUB("students", students_opts, lab_students_run, .words = "[user ...]",
+	    .summary = "show the students and their self-reported progress"),
 	SUB("damage", quiet_opts, lab_damage_run, .also = "corrupt",
 	    NODES("node ... topic[:partition]"),
 	    .summary = "flip a byte in a replica, to watch its repair"),

@@ -309,6 +309,7 @@ static int print_list(struct run *run, const struct lab *lab, enum output_format
 		      struct err *err)
 {
 	static const char *const titles[] = {"LESSON", ">DONE", ">STEPS", "TITLE"};
+	struct class_lessons graded = {0};
 	struct lesson *lessons;
 	struct props progress;
 	struct grid grid;
@@ -318,6 +319,8 @@ static int print_list(struct run *run, const struct lab *lab, enum output_format
 	if (rc < 0)
 		return rc;
 	progress_read(lab, &progress);
+	/* A damaged roster is reported by the subcommands that need it. */
+	(void)!class_sheet_lessons(lab, &graded, &(struct err){0});
 	grid_init(&grid, &run->arena, titles, ARRAY_LEN(titles));
 	for (const struct lesson *lesson = lessons; lesson < lessons + count; lesson++) {
 		unsigned done = lesson_progress_done(&progress, lesson->name, lesson->step_count);
@@ -337,6 +340,7 @@ static int print_list(struct run *run, const struct lab *lab, enum output_format
 		json_out_int(&j, "done", done);
 		json_out_int(&j, "next", lesson_progress_next(&progress, lesson) + 1);
 		json_out_bool(&j, "assigned", lesson->is_assigned);
+		json_out_bool(&j, "hasGrades", class_lessons_have(&graded, lesson->name));
 		json_out_close(&j, '}');
 		print_byte('\n');
 	}

@@ -447,7 +447,7 @@ int lesson_parse(struct lesson *out, struct arena *a, const char *path, struct s
 	struct field f;
 	int rc = text_is_plain(&r, err);
 
-	*out = (struct lesson){0};
+	*out = (struct lesson){.source = arena_strndup(a, text.data, text.len)};
 	out->steps = arena_array(a, LESSON_STEPS_MAX, sizeof(*out->steps));
 	if (rc < 0)
 		return rc;

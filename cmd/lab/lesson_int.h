@@ -69,6 +69,7 @@ struct lesson_step {
 
 struct lesson {
 	const char *name, *title;
+	const char *source;    /* the text of its file */
 	unsigned broker_count; /* that the lab must have; 0: any */
 	const char *user;      /* the user of a secure lab to run as; NULL: any lab, as admin */
 	const char *prefix;    /* of its topics and groups */
@@ -141,6 +142,8 @@ struct lesson_line {
 	bool is_apache;    /* it has the name of Apache's tool */
 	bool reads_stored; /* a consumer that starts before the end */
 
+	const char *expiring; /* see lesson_policy_expiring() */
+
 	bool is_foreign;      /* argv[0] is a program other than kavka */
 	const char *dir;      /* the working directory; NULL: ours */
 	const char **retries; /* the argument that was added to limit a producer; NULL: none */
@@ -176,6 +179,8 @@ MUST_USE int lesson_policy_check(struct run *run, const char *command, int argc,
 				 const char *servers, struct err *err);
 /* After that check: whether grading may run the command. */
 bool lesson_policy_is_query(const struct run *run, const char *command);
+/* The short-lived state that such a query shows, such as "a group's members", or NULL. */
+const char *lesson_policy_expiring(const struct run *run, const char *command);
 /* E_USAGE unless the path, relative to the lab's directory, is in a node's log directory. */
 MUST_USE int lesson_policy_check_path(const char *path, struct err *err);
 /* Any other connector could read and write the user's files. */

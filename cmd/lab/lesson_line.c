@@ -407,6 +407,7 @@ static int invocation_build(struct lesson_line *out, const struct invocation *in
 			   opt_given_count(&in->run, "key tombstone") < 2;
 	out->is_teachers = word_in(teachers, in->top, strlen(in->top));
 	out->is_query = lesson_policy_is_query(&in->run, in->name);
+	out->expiring = out->is_query ? lesson_policy_expiring(&in->run, in->name) : NULL;
 	out->is_apache = in->run.is_apache;
 	out->reads_stored = consumer_reads_stored(in, w);
 	/* The command would otherwise use the registry of the environment or the profile. */

@@ -344,3 +344,22 @@ bool lesson_policy_is_query(const struct run *run, const char *command)
 			return false;
 	return true;
 }
+
+const char *lesson_policy_expiring(const struct run *run, const char *command)
+{
+	static const struct {
+		const char *options, *state;
+	} views[] = {
+		{"members state", "a group's members"},
+		{"since idle activity age", "the age of records"},
+	};
+
+	if (word_in("transactions", command, strcspn(command, " ")))
+		return "a transactional id";
+	for (const struct opt *o = run->command->opts; o->name; o++)
+		for (unsigned i = 0; i < ARRAY_LEN(views); i++)
+			if (word_in(views[i].options, o->name, strlen(o->name)) &&
+			    opt_given(run, o->name))
+				return views[i].state;
+	return NULL;
+}

@@ -184,6 +184,83 @@ ben,"Ben","1002",0,2'
 		"user,homework (recorded passes) student01,1 student02,0" ]
 }
 
+@test "grades: the passes that 0.7.0 recorded count for the built-in steps whose checks changed" {
+	local record
+
+	class_of student01
+	mkdir -p $SECURE/grading/student01
+	for record in compaction.5890b5e6-1 exactly-once.69d74646-1 exactly-once.584c639f-1 \
+		lag.a021f36a-1 tiered-storage.034e2bc6-1; do
+		printf 2026-11-06T16:00:02Z >"$SECURE/grading/student01/$record.passed"
+	done
+	[ "$(kavka lab grade --output gradebook | sed 1d)" = 'student01,"student01",1,2,1,1' ]
+}
+
+@test "grades: a lesson that is gone counts only the passes of its last version" {
+	class_of ann
+	kavka producer ann.t --value ham
+	ham_steps t | assign hw
+	cp hw.txt file.txt
+	sheet_is ann=2 hw
+	sheet_is ann=2 file.txt
+	sed -i s/spam/eggs/ hw.txt file.txt
+	sheet_is ann=2 file.txt
+	kavka lab assign hw.txt
+	kavka lab assign --remove hw
+	[ "$(kavka lab grade --output gradebook | sed 1d)" = 'ann,"ann",2,1' ]
+}
+
+@test "grades: a student's preview equals the final grade, gives reasons and records nothing" {
+	class_of ann ben
+	joins ann
+	{ ham_steps t; step "consumer {prefix}new --timeout-ms 300" "1 line"; } | assign hw
+	printf 'ham\nspam\nspam\n' | kavka producer ann.t
+	run -0 --separate-stderr as ann lab grade
+	out_has $'hw: 1/3, incomplete\n  step 1  passed    1\n  step 2  failed    2'
+	err_has "is not recorded"
+	[ -z "$(find . -name '*.passed')" ]
+	run -5 kavka topics describe ann.new
+	run -5 as ann lab grade hw ben
+	run -5 as ann lab grade hw --final
+	# A teacher who has joined the class is still its teacher.
+	kavka lab invite ben | kavka lab join -
+	[ "$(as ann lab grade hw --output csv)" = "$(kavka lab grade hw ann --final --output csv)" ]
+}
+
+@test "grades: assign notes the checks whose evidence expires" {
+	class_of ann
+	run -0 assign hw --dry-run < <(
+		step "transactions list" "1 line"
+		step "kafka-consumer-groups --describe --group {prefix}g --members" "1 line"
+		step "consumer {prefix}t --since 1h --exit" "1 line"
+		step "transactions list" "1 line" "evidence: transient"
+		step "groups describe {prefix}g" "1 line"
+		ham_steps t
+	)
+	[ "$(grep -o 'step . depends on' <<<"$output" | cut -c 6 | xargs)" = "1 2 3" ]
+}
+
+@test "grades: a removed student keeps grades and topics, and does not block --final" {
+	is_refused() { run -4 as ben topics list; }
+	class_of ann ben
+	joins ben
+	ham_steps t | assign hw
+	kavka producer ben.t --value ham
+	run -2 kavka lab students --remove
+	kavka lab students --remove ben
+	wait_for 60 is_refused
+	kavka lab up --students - <<<ben
+	[ "$({ kavka lab students --json; kavka lab invite --json; } | jq .user | xargs)" = "ann ann" ]
+	sheet_is "ann=0! ben=2!" hw --final
+	kavka lab grade hw --reopen
+	sed -i 's/^ben=/&wrong/' $SECURE/students.properties
+	kavka lab grade hw --final
+	sheet_is "ann=0! ben=2" hw
+	kavka lab password ben
+	wait_for 60 joins ben
+	as ben topics describe ben.t
+}
+
 # ---- Class lists ----
 
 # list_in ENCODING LINE...
@@ -245,4 +322,27 @@ preview()
 @test "class list: an invitation has the id and the address" {
 	class_of No,Name,Section,ID,Email 1,Ann,A,1001,ann@x.test ,Ben,A,,
 	[ "$(kavka lab invite --json | jq -r '.id, .email' | xargs)" = "1001 ann@x.test null null" ]
+}
+
+@test "class list: the id and the address together identify a renamed student" {
+	statuses() { list_in UTF-8 Name,ID,Email "$@" && preview --quiet | sed 's/:[^ ]*:/:/g'; }
+	class_of Name,ID,Email Ana,1041,a@x.test
+	[ "$(statuses Anna,1041,A@x.test)" = ana:renamed ]
+	[ "$(statuses Anna,1041,b@x.test)" = "ana:unlisted anna:new" ]
+	[ "$(statuses Anna,,a@x.test)" = "ana:unlisted anna:new" ]
+	[ "$(statuses Anna,1041,a@x.test Ana,1041,a@x.test)" = "ana:enrolled anna:new" ]
+	[ "$(statuses Anna,1041,a@x.test Bo,1041,a@x.test)" = "ana:unlisted anna:new bo:new" ]
+	printf '%s\n' Name,ID,Email {Ana,Bo},1041,a@x.test | kavka lab up --students -
+	[ "$(statuses Anna,1041,a@x.test)" = "ana:unlisted bo:unlisted anna:new" ]
+}
+
+@test "class list: a row of totals is no student" {
+	local row
+
+	for row in Total,,2 ',,Total: 2' 'Overall average,,71.5 %' Součet,,2; do
+		list_in UTF-8 'First name,Last name,ID' Ann,Lee,1001 Sum,Wong,1002 "$row"
+		run -0 --separate-stderr preview
+		out "annlee:Ann Lee:1001:new sumwong:Sum Wong:1002:new"
+		err_has "line 4 has totals"
+	done
 }

@@ -96,3 +96,31 @@ freeze()
 	[ "$(kavka lab grade --output gradebook | sed 1d | cut -d, -f 1,3- | xargs)" = \
 		"right,2,2 wrong,1,1 fixed,2,2 undone,0,0 idle,0,0 late,0,0" ]
 }
+
+# take_lessons USER: exactly-once and offsets.
+take_lessons()
+{
+	printf 'anna:-10\ntom:+10\n' | kavka producer "$1.accounts" -K : --transactional-id "$1.bank"
+	abort_oops "$1"
+	seq 3 | kavka producer "$1.letters"
+	kavka consumer "$1.letters" --group "$1.post" --from-beginning --exit
+	kavka groups reset "$1.post" --topic "$1.letters" --to-offset 1 --execute
+	kavka consumer "$1.letters" --group "$1.post" --max-messages 1
+}
+
+@test "term: equal work gets equal grades, however long ago, and however the topics were used since" {
+	echo "TERM_SEED=${TERM_SEED:=1}"
+	RANDOM=$TERM_SEED
+	needs_faketime
+	class_of early busy recent plain
+	take_lessons early
+	take_lessons busy
+	printf 'anna:-10\ntom:+10\noops:oops\n' | kavka producer plain.accounts -K :
+	on_day $((7 * (2 + RANDOM % 25)))
+	seq $((1 + RANDOM % 5)) | kavka producer busy.letters
+	kavka consumer busy.letters --group busy.post --exit
+	kavka producer busy.accounts --value more --transactional-id busy.bank
+	take_lessons recent
+	sheet_is "early=2! busy=2! recent=2! plain=0!" offsets --final
+	sheet_is "early=2! busy=2! recent=2! plain=0!" exactly-once --final
+}

@@ -9,6 +9,7 @@ setup_file()
 setup()
 {
 	improvement
+	shifted=()
 	cd "$BATS_TEST_TMPDIR" || return 1
 	unset KAVKA_BOOTSTRAP_SERVERS KAVKA_PROFILE
 	export XDG_STATE_HOME=$PWD/state XDG_CONFIG_HOME=$PWD/config
@@ -21,7 +22,59 @@ teardown()
 
 kavka()
 {
-	timeout 200 "$KAVKA_BIN" "$@" 3>&-
+	timeout 200 "${shifted[@]}" "$KAVKA_BIN" "$@" 3>&-
+}
+
+# as USER ARGUMENT...: kavka on that student's machine.
+as()
+{
+	XDG_STATE_HOME=$PWD/$1/state XDG_CONFIG_HOME=$PWD/$1/config kavka "${@:2}"
+}
+
+# joins USER
+joins()
+{
+	kavka lab invite "$1" | as "$1" lab join - --quiet
+}
+
+needs_faketime()
+{
+	! grep -qs '^KAVKA_SANITIZE:STRING=.' "${KAVKA_BIN%/*}/CMakeCache.txt" ||
+		skip "sanitizers intercept the same functions as libfaketime"
+}
+
+# on_day N: restarts the lab on that day of the term, and waits until its transactional ids expire.
+on_day()
+{
+	local library=(/usr/lib/*/faketime/libfaketimeMT.so.1) lab=$XDG_STATE_HOME/kavka/labs/lab
+
+	lab_suspend "$lab"
+	printf '%s.ms=200\n' transaction.remove.expired.transaction.cleanup.interval \
+		offsets.retention.check.interval producer.id.expiration.check.interval \
+		log.initial.task.delay | tee -a "$lab"/node-*/server.properties >/dev/null
+	shifted=(env "LD_PRELOAD=${library[0]}" "FAKETIME=+$1d" NO_FAKE_STAT=1
+		FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0)
+	kavka lab up --quiet
+	have_expired() { output=$(kavka transactions list --json) && [ -z "$output" ]; }
+	wait_for 60 have_expired
+}
+
+# abort_oops USER: step 3 of the lesson exactly-once.
+abort_oops()
+{
+	local producer
+
+	mkfifo "$1.typed"
+	"${shifted[@]}" "$KAVKA_BIN" producer "$1.accounts" --transactional-id "$1.bank" \
+		<"$1.typed" 3>&- &
+	producer=$!
+	exec 9>"$1.typed"
+	echo oops >&9
+	has_oops() { kavka consumer "$1.accounts" --from-beginning --exit | grep oops; }
+	wait_for 60 has_oops "$1"
+	kill $producer
+	wait $producer || true
+	exec 9>&-
 }
 
 # class_of LINE...: starts the lab with this class list.
