@@ -376,7 +376,8 @@ static int order_make(struct making *m, json_t *json, struct err *err)
 		rc = order_where(m, err);
 	if (rc == 0)
 		rc = order_words(m, row->always, err);
-	if (rc == 0)
+	/* The format of an export replaces --json. */
+	if (rc == 0 && !json_is_string(json_object_get(options, "output")))
 		rc = order_words(m, row->unseen, err);
 	if (rc == 0)
 		rc = order_options(m, options, err);

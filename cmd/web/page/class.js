@@ -1,12 +1,13 @@
 /* The students of a lab: their progress in the lessons, their grades, partitions and passwords. */
 import { openDialog, openNotice } from "./dialog.js";
 import { el, setText } from "./dom.js";
+import { exportGrades, freezeGrades, GRADE_LEGEND, gradeSheet } from "./grades.js";
 import { explanation } from "./listing.js";
 import { changeProps } from "./protect.js";
 import { cluster, EXIT, run } from "./server.js";
 import { shellLine, shellShow } from "./shell.js";
 import { table } from "./table.js";
-import { count, moment } from "./words.js";
+import { count } from "./words.js";
 
 const REFRESH_MS = 5000;
 const BARS_MAX = 5; /* with more lessons, their columns are narrow */
@@ -68,7 +69,7 @@ function limitPartitions(student, done) {
 	});
 }
 
-function lessonColumn({ lesson, steps }, kind) {
+function progressColumn({ lesson, steps }, kind) {
 	const bar = (done) =>
 		el(
 			"span.steps-done",
@@ -79,90 +80,75 @@ function lessonColumn({ lesson, steps }, kind) {
 	return [lesson, (student) => student.done[lesson] ?? 0, steps ? bar : String, kind];
 }
 
-/* With the late work of a final grade, or else the recorded passes that no longer hold. */
-function gradeStatus({ status, steps, finalAt }) {
-	const isOutdated = ({ result, currentResult }) =>
-		result === "passed" && currentResult === "failed";
-	const [label, test] = finalAt ? ["late", ({ late }) => late] : ["failing now", isOutdated];
-	const numbers = steps.filter(test).map(({ step }) => step);
+/* The assigned lessons in natural order (week-2, week-10), then the others that are in use. Of a
+ * lesson that a student ran from a file, only the name is known. */
+function lessonsInUse(lessons, students) {
+	const used = Object.keys(students[0].done)
+		.map((lesson) => lessons.find((known) => known.lesson === lesson) ?? { lesson })
+		.filter(
+			({ lesson, assigned, hasGrades }, i) =>
+				i === 0 || assigned || hasGrades || students.some(({ done }) => done[lesson] > 0),
+		);
+	const byName = (a, b) => a.lesson.localeCompare(b.lesson, "en", { numeric: true });
 
-	return numbers.length ? `${status} (${label}: step ${numbers.join(", ")})` : status;
+	return [
+		...used.filter(({ assigned }) => assigned).sort(byName),
+		...used.filter(({ assigned }) => !assigned),
+	];
 }
 
-const showFinal = (time) => (time ? moment(Date.parse(time)).slice(0, -":00.000".length) : "");
-
-function gradeTable({ ids }) {
-	return table({
-		label: "Grades",
-		key: ({ lesson, user }) => `${lesson} ${user}`,
-		columns: [
-			["Name", (grade) => grade.name],
-			["Lesson", (grade) => grade.lesson],
-			["Passed", (grade) => `${grade.passed}/${grade.graded}`],
-			["Status", gradeStatus],
-			["Final", (grade) => grade.finalAt ?? undefined, showFinal, "optional"],
-			...ids.map(({ title }, i) => [title, (grade) => grade.ids[i].value, String, "minor"]),
-		],
-	});
-}
-
-/* Fills `node` while it is on the page. Each student has a command of their own, since a whole class
- * may exceed the time limit of one. */
-async function showGrades(node, lessons, students, options) {
-	const status = el("p.rest", { role: "status" }, "Grading…");
-	const grades = [];
-	let list = null;
-
-	node.append(el("h2", options["dry-run"] ? "Grades (preview, not recorded)" : "Grades"), status);
-	for (const { lesson } of lessons) {
-		for (const { user } of students) {
-			if (!node.isConnected) return;
-			/* A grade with the status "unknown" comes with a failure. */
-			const result = await run({
-				command: "lab grade",
-				arguments: [lesson, user],
-				options,
-			}).catch((problem) => problem);
-			const grade = result.output?.[0];
-
-			if (!grade) {
-				node.append(el("p.error", { role: "alert" }, `${lesson}: ${result.message}`));
-				break;
-			}
-			if (!list) node.append((list = gradeTable(grade)).node);
-			grades.push(grade);
-			list.update(grades);
-		}
-	}
-	status.remove();
+function captionOf(sheet, lessons) {
+	if (!sheet) return "Self-reported progress: the steps that students report, not their grades.";
+	if (lessons.length === 0) return "No lesson is assigned or has grades. Freezing one grades it.";
+	if (!sheet.isFilled) return "Grading…";
+	return `Grades${sheet.isPreview ? " (preview, not recorded)" : ""}: ${GRADE_LEGEND}`;
 }
 
 export function classView() {
 	const error = el("p.error", { role: "alert" });
+	const gradeError = el("p.error", { role: "alert" });
+	const caption = el("p.caption", { role: "status" });
 	const place = el("div");
 	const limitAll = changeButton("Limit partitions", () => limitPartitions(null, load));
 	const grading = button("Grade", () => toggleGrades({}));
 	const preview = button("Preview grades", () => toggleGrades({ "dry-run": true }));
-	const grades = el("div");
-	const buttons = el("div.buttons", preview, grading, limitAll);
+	const freeze = button("Freeze", () => freezeGrades(known(), showFrozen));
+	const exporting = button("Export CSV", download);
+	const buttons = el("div.buttons", { hidden: true }, freeze, exporting, preview, grading, limitAll);
+	const head = el("header.head", el("h1", "Class"), buttons);
 	const timer = setInterval(() => pending === 0 && load(), REFRESH_MS);
 	let lessons = null;
 	let students = [];
+	let sheet = null; /* while grades are shown */
 	let list = null;
 	let begun = null; /* the lessons that `list` has columns for */
 	let pending = 0;
 	let loadCount = 0;
 
-	const assigned = () => lessons.filter((lesson) => lesson.assigned);
+	const known = () => lessonsInUse(lessons, students).filter(({ steps }) => steps);
+	/* As in an export: a student's practice adds no column. */
+	const graded = () => known().filter(({ assigned, hasGrades }) => assigned || hasGrades);
 
 	/* Only on request: this view may be on the projector. */
 	function toggleGrades(options) {
-		if (grades.firstChild) grades.replaceChildren();
-		else showGrades(grades.appendChild(el("section")), assigned(), students, options);
-		place.hidden = preview.hidden = Boolean(grades.firstChild);
-		setText(grading, place.hidden ? "Hide grades" : "Grade");
-		shellShow(place.hidden ? { command: "lab grade", options } : order);
+		sheet?.close();
+		sheet = sheet ? null : gradeSheet(options, draw);
+		sheet?.fill(graded(), students);
+		begun = null;
+		draw();
+		shellShow(sheet ? { command: "lab grade", options } : order);
 		grading.focus();
+	}
+
+	function showFrozen(grades) {
+		grades.forEach((grade) => sheet?.add(grade));
+		load();
+	}
+
+	async function download() {
+		exporting.disabled = true;
+		await exportGrades().catch(({ message }) => openNotice("The export failed", el("p", message)));
+		exporting.disabled = false;
 	}
 
 	function actions(user) {
@@ -178,25 +164,19 @@ export function classView() {
 
 	function draw() {
 		if (students.length === 0) return;
-		/* Of a lesson that a student ran from a file, only the name is known. */
-		const shown = Object.keys(students[0].done)
-			.map((lesson) => lessons.find((known) => known.lesson === lesson) ?? { lesson })
-			.filter(
-				({ lesson, assigned }, i) =>
-					i === 0 || assigned || students.some(({ done }) => done[lesson] > 0),
-			);
+		const shown = sheet ? graded() : lessonsInUse(lessons, students);
 		const columns = shown.map(({ lesson, steps }) => `${lesson}/${steps}`).join();
 		const kind = shown.length > BARS_MAX ? "narrow" : "";
 
 		if (columns !== begun) {
 			begun = columns;
 			list = table({
-				label: "Students",
+				label: sheet ? "Grades" : "Self-reported progress",
 				key: (student) => student.user,
 				columns: [
 					["Name", (student) => student.name],
 					["User", (student) => student.user, String, "minor"],
-					...shown.map((lesson) => lessonColumn(lesson, kind)),
+					...shown.map((lesson) => (sheet?.column ?? progressColumn)(lesson, kind)),
 					["Partitions", partitionsOf, count, "number"],
 					["Limit", (student) => student.partitionLimit, count, "number"],
 					["Actions", (student) => student.user, actions, "actions"],
@@ -205,6 +185,12 @@ export function classView() {
 			place.replaceChildren(list.node);
 		}
 		list.update(students);
+		buttons.hidden = false;
+		preview.hidden = Boolean(sheet);
+		freeze.hidden = exporting.hidden = !sheet;
+		setText(grading, sheet ? "Hide grades" : "Grade");
+		setText(caption, captionOf(sheet, shown));
+		setText(gradeError, sheet?.errors.join("\n") ?? "");
 	}
 
 	async function load() {
@@ -219,9 +205,6 @@ export function classView() {
 			/* An earlier read may end after the one that follows a change. */
 			if (number === loadCount) students = output;
 			setText(error, "");
-			limitAll.hidden = false;
-			grading.hidden = assigned().length === 0 && !place.hidden;
-			preview.hidden = grading.hidden || place.hidden;
 			draw();
 		} catch (problem) {
 			if (problem.exit !== EXIT.notFound || !problem.message.includes("has no students"))
@@ -231,13 +214,15 @@ export function classView() {
 		pending--;
 	}
 
-	limitAll.hidden = grading.hidden = preview.hidden = true;
 	shellShow(order);
 	load();
 	return {
 		title: "Class",
-		node: el("div.class", el("header.head", el("h1", "Class"), buttons), error, grades, place),
+		node: el("div.class", head, error, gradeError, caption, place),
 		tell: draw,
-		close: () => clearInterval(timer),
+		close() {
+			clearInterval(timer);
+			sheet?.close();
+		},
 	};
 }

@@ -32,9 +32,13 @@ const formats = {
 	],
 };
 
-export function download(name, format, records) {
-	const href = URL.createObjectURL(new Blob(formats[format](records)));
+export function saveFile(name, parts) {
+	const href = URL.createObjectURL(new Blob(parts));
 
-	el("a", { href, download: `${name}.${format}` }).click();
+	el("a", { href, download: name }).click();
 	URL.revokeObjectURL(href);
+}
+
+export function download(name, format, records) {
+	saveFile(`${name}.${format}`, formats[format](records));
 }
