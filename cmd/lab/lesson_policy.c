@@ -56,6 +56,7 @@ static const struct rule {
 	{"transactions forceTerminateTransaction", "transactional-id", NULL},
 	{"log-dirs", "describe topic-list broker-list", NULL},
 	{"quorum describe", "status replication human-readable", NULL},
+	{"doctor", "topic group probe observe", NULL},
 	{"cluster describe", "", NULL},
 	{"cluster health", "topic group probe", NULL},
 	{"cluster list-endpoints", "include-fenced-brokers", NULL},

@@ -227,6 +227,15 @@ ben,"Ben","1002",0,2'
 	[ "$(as ann lab grade hw --output csv)" = "$(kavka lab grade hw ann --final --output csv)" ]
 }
 
+@test "grades: an assignment keeps its name when a release adds such a built-in lesson" {
+	class_of ann
+	ham_steps t | assign hw
+	sed -i s/^hw/troubleshooting/ state/kavka/labs/lab/assignments.properties
+	ham_steps t | assign troubleshooting
+	kavka producer ann.t --value ham
+	sheet_is ann=2 troubleshooting
+}
+
 @test "grades: assign notes the checks whose evidence expires" {
 	class_of ann
 	run -0 assign hw --dry-run < <(

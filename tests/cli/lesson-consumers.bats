@@ -33,3 +33,7 @@ setup_file()
 @test "lesson auto-commit" {
 	take auto-commit
 }
+
+@test "lesson troubleshooting" {
+	take troubleshooting
+}

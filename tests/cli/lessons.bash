@@ -435,6 +435,25 @@ take_racks()
 	act 5
 }
 
+take_troubleshooting()
+{
+	act 1
+	pending 2
+	enter 2 || true
+	complete 2
+	incomplete 3 3
+	look 3 2
+	has_printed '*oldest unread record*offset 2 of*'
+	act 4
+	act 5
+	act 6
+	act 7
+	act 8
+	look 9
+	has_printed '*segment with newer ones*segment.ms=3600000*'
+	act 10
+}
+
 # ---- Lessons that inject faults ----
 
 # Whether both remaining nodes have learned that the third is down. A check may ask either.

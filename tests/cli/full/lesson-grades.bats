@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # The evidence of every built-in lesson lasts for a term. The student "all" does each step and
-# goes on using the topics, and the student "noN" leaves out step N.
+# goes on using the topics, and the student "noN" leaves out step N. LESSONS selects some by name.
 
 load ../common
 load ../grades
@@ -71,9 +71,9 @@ use_again()
 	local lesson lessons=() step user faults=()
 
 	needs_faketime
-	printf '%s\n' all no{1..6} | kavka lab up --port 0 --students - --tiered --racks a,b,c \
+	printf '%s\n' all no{1..10} | kavka lab up --port 0 --students - --tiered --racks a,b,c \
 		--config replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector
-	for user in all no{1..6}; do
+	for user in all no{1..10}; do
 		joins "$user"
 	done
 	kavka acls add board --allow-principal 'User:*' --operation All

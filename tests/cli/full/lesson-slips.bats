@@ -37,9 +37,9 @@ stumble()
 		[ -n "$line" ] || check "$step" || [[ $verdict == "Now answer"* ]] || break
 		[[ $line != "kavka consumer"* || $line == *--exit* ]] || line+=" --exit"
 		while read -r typed; do
-			answer_from "${typed/--timeout-ms 20000/--timeout-ms 3000}" </dev/null &>/dev/null || true
+			answer_from "${typed/--timeout-ms 20000/--timeout-ms 3000}" </dev/null &>printed || true
 		done < <("$2" "$line")
-		wait_for 30 has_way_on "$step" || dead_ends+=("$1, step $step: $verdict")
+		wait_for 30 has_way_on "$step" || dead_ends+=("$1, step $step: $verdict" "$(<printed)")
 		is_passed || break
 	done
 }

@@ -32,3 +32,7 @@ setup_file()
 @test "student's lesson auto-commit" {
 	take auto-commit
 }
+
+@test "student's lesson troubleshooting" {
+	take troubleshooting
+}
