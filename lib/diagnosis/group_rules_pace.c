@@ -6,8 +6,9 @@
 #define HOT_SAMPLE_RECORDS_MIN 30
 /* A hot partition gets this many times the mean of the others. */
 #define HOT_PARTITION_FACTOR 2
-/* A broker averages over eleven seconds, and the record size is sampled. */
-#define QUOTA_USE_MIN 0.7
+/* A broker averages over eleven seconds, and the record size is sampled. On Apache's broker, a
+ * throttled consumer was measured at 56% of a low quota. */
+#define QUOTA_USE_MIN 0.5
 #define QUOTA_USE_MAX 1.5
 /* The default of max.partition.fetch.bytes. */
 #define PARTITION_FETCH_BYTES (1 << 20)

@@ -113,7 +113,7 @@ def group_open_transaction(s):
 def group_quota(s):
     s.create()
     set_quota(s, "worker-a", 20_000)
-    s.member("worker-a", max_partition_fetch_bytes=30_000)
+    s.member("worker-a", max_partition_fetch_bytes=60_000)
     s.await_members(1)
     s.feed(10, value="x" * 8000)
 

@@ -304,7 +304,9 @@ static void a_quota_must_apply_and_be_reached(void **state UNUSED)
 	expect("slow-consumers ");
 	quota.client = STR_NULL;
 	expect("consumer-quota ");
-	quota.bytes_per_second = 5000;
+	quota.bytes_per_second = 1800;
+	expect("consumer-quota ");
+	quota.bytes_per_second = 2500;
 	expect("slow-consumers ");
 	g.quotas = NULL;
 }
