@@ -1,6 +1,8 @@
+#define SAY_PLACE "selector"
 #include "selector/key_match.h"
 
 #include "base/mem.h"
+#include "base/say.h"
 #include "json/write.h"
 #include "output/escape.h"
 #include "schema/plain.h"
@@ -11,6 +13,7 @@ struct key_match {
 	struct str text;
 	struct str stored; /* `text` or `encoded`; null if keys are decoded */
 	bool has_escapes;  /* `text` may be a binary key as a terminal shows it */
+	bool accepts_escapes;
 	struct out encoded;
 	/* `text` as compact JSON (empty if it is not JSON), and as a JSON string. */
 	struct out json, json_string;
@@ -26,13 +29,15 @@ static struct str out_str(const struct out *out)
 }
 
 struct key_match *key_match_new(const char *text, const char *format, struct serde *serde,
-				enum deserializer deserializer, struct err *err)
+				enum deserializer deserializer, bool accepts_escapes,
+				struct err *err)
 {
 	enum plain_format plain = format ? plain_format_of(format) : PLAIN_FORMAT_COUNT;
 	struct key_match *m = xcalloc(1, sizeof(*m));
 
 	m->text = str_of(text);
 	m->has_escapes = strchr(text, '\\') != NULL;
+	m->accepts_escapes = accepts_escapes;
 	m->serde = serde;
 	m->deserializer = deserializer;
 	out_init(&m->encoded, SIZE_MAX / 2);
@@ -79,7 +84,14 @@ static bool key_match_escaped(struct key_match *m, struct str key)
 	if (!m->has_escapes)
 		return false;
 	arena_reset(&m->scratch);
-	return str_is(m->text, escape_terminal_str(&m->scratch, key));
+	if (!str_is(m->text, escape_terminal_str(&m->scratch, key)))
+		return false;
+	if (m->accepts_escapes)
+		return true;
+	say_warn("--key is literal, and skips a key that is only shown with these escapes; "
+		 "--readable selects it too");
+	m->has_escapes = false;
+	return false;
 }
 
 static int key_match_decoded(struct key_match *m, const struct record_view *v, struct err *err)

@@ -54,7 +54,8 @@ static int selector_compile(struct selector *s, const struct selector_options *o
 	int rc = 0;
 
 	if (o->key) {
-		s->exact_key = key_match_new(o->key, o->key_format, o->jq.serde, o->jq.key_as, err);
+		s->exact_key = key_match_new(o->key, o->key_format, o->jq.serde, o->jq.key_as,
+					     o->greps_decoded, err);
 		if (!s->exact_key)
 			return E_USAGE;
 	}
