@@ -1,5 +1,6 @@
 /* The console's child processes: other kavka commands, the editor and the pager. */
 #include "cmd/cli/connection/profile.h"
+#include "cmd/cli/connection/protect.h"
 #include "cmd/cli/help/hint.h"
 #include "cmd/cli/process/no_exec.h"
 #include "cmd/cli/terminal/pager.h"
@@ -42,7 +43,8 @@ static int external_start(struct console *c, const struct shell_words *words,
 			     client_config_str(c->admin.config, CC_BOOTSTRAP_SERVERS)),
 		arena_printf(&c->scratch, COMMAND_CONFIG_VARIABLE "=/dev/fd/%d",
 			     SUBPROCESS_EXTRA_FD),
-		NO_EXEC_VARIABLE "=1",
+		(NO_EXEC_VARIABLE "=1"),
+		c->args->is_read_only ? READ_ONLY_VARIABLE "=1" : NULL,
 		NULL,
 	};
 	int rc;

@@ -46,6 +46,8 @@ static struct protection *protection_new(const char *profile, const char *server
 {
 	struct protection *p;
 
+	if (getenv(READ_ONLY_VARIABLE))
+		value = "read-only";
 	if (!servers || !value || !*value)
 		return NULL;
 	p = arena_zalloc(&protect.arena, sizeof(*p));

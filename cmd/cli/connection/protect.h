@@ -12,6 +12,9 @@
 #define PROTECT_KEY "protect"
 /* Identifies the cluster at listeners and controllers that the profile does not name. */
 #define PROTECT_ID_KEY "protect.cluster.id"
+/* If set, every cluster and service is read-only. For a parent that passes on a command line, whose
+ * options may displace inherited settings. */
+#define READ_ONLY_VARIABLE "KAVKA_READ_ONLY"
 
 /* Called by the frame before a command runs. Borrows `run` until protect_stop(). */
 void protect_start(const struct run *run);
