@@ -274,6 +274,24 @@ static bool key_is_ambiguous(struct console *c, const char *typed)
 		strcmp(words.items[0], typed) != 0 && shown_keys_has_text(c, words.items[0]));
 }
 
+/* Refuses a key that was not shown, but has the screen's notation: it would delete another key. */
+static int key_check_notation(struct console *c, struct str word, struct err *err)
+{
+	const char *typed = str_dup(&c->scratch, word).data;
+	const char *special = typed + strcspn(typed, "\\'\"");
+
+	if (c->is_oneline && text_ends_with(typed, "..."))
+		return err_set(err, E_INVALID, "the key is truncated: " CONSOLE_USE_ADDRESS);
+	if (*special == '\\' && strspn(special + 1, "xnrt") > 0)
+		return err_set(err, E_INVALID, "no key was shown as %s: " CONSOLE_USE_ADDRESS,
+			       typed);
+	if (*typed == '[' && text_ends_with(typed, "]") &&
+	    shown_keys_has_text(c, arena_strndup(&c->scratch, typed + 1, word.len - 2)))
+		return err_set(err, E_INVALID,
+			       "omit the brackets, or quote them if they are part of the key");
+	return 0;
+}
+
 static int run_tombstone(struct console *c, const struct shell_words *words, struct err *err)
 {
 	const char *key = words->count > 0 ? words->items[0] : c->sender.key;
@@ -295,8 +313,8 @@ static int run_tombstone(struct console *c, const struct shell_words *words, str
 		return sender_delete(c, stored, c->sender.partition, err);
 	if (is_unquoted && address_parse(key, &at))
 		return address_tombstone(c, key, err);
-	if (is_unquoted && c->is_oneline && text_ends_with(key, "..."))
-		return err_set(err, E_INVALID, "the key is truncated: " CONSOLE_USE_ADDRESS);
+	if (words->count > 0 && key_check_notation(c, words->typed[0], err) < 0)
+		return err->code;
 	if (!topic_format_given(c, SERDE_KEY) && topic_format_of(c, SERDE_KEY))
 		console_say(
 			c, TONE_YELLOW,

@@ -88,6 +88,7 @@ struct hold {
 	uint64_t spare_rows;  /* that records may take below them */
 	int64_t until_ms;     /* 0: there is no answer to keep */
 	int64_t waiting_count, counted_ms;
+	int64_t backlog_count; /* released records that are exempt from the rate limit */
 	bool is_counting;
 };
 
@@ -314,6 +315,8 @@ void hold_start(struct console *c);
 void hold_add_rows(struct console *c, uint64_t count);
 /* Whether another record would scroll the answer away. */
 bool hold_is_due(const struct console *c);
+/* False for a pseudo-terminal without a size, such as a script's. */
+bool hold_has_screen(void);
 /* Updates `waiting_count` from time to time, while the receiver is paused. */
 void hold_count_waiting(struct console *c);
 

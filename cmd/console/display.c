@@ -10,7 +10,9 @@
 #include "output/text_width.h"
 
 #include <inttypes.h>
+#include <poll.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 /* More output than this would delay the echo of keystrokes on a remote terminal. */
 #define WINDOW_MS 1000
@@ -110,20 +112,28 @@ int display_select(struct console *c, const struct record_view *v,
 	return MAX(count, 0);
 }
 
+/* A pager would take pending lines for its own commands. */
+static bool display_needs_pager(uint64_t rows)
+{
+	struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+	unsigned width, height;
+
+	terminal_size(&width, &height);
+	return rows >= height && hold_has_screen() && poll(&input, 1, 0) <= 0;
+}
+
 static int display_layout(struct console *c, const struct record_view *v, enum layout layout,
 			  struct err *err)
 {
-	unsigned width, height;
 	struct out out;
 
-	terminal_size(&width, &height);
 	out_init(&out, SIZE_MAX / 2);
 
 	int rc = layout_record(&out, layout, &c->display->decoding.formatter, v, err);
 	const struct str text = {(const char *)out.data, out.len};
 	const uint64_t rows = layout_rows(text);
 
-	if (rc == 0 && layout == LAYOUT_WHOLE && rows >= height)
+	if (rc == 0 && layout == LAYOUT_WHOLE && display_needs_pager(rows))
 		rc = external_page(c, text, err);
 	else if (rc == 0)
 		print_str(text);

@@ -7,6 +7,9 @@
 #include "client/admin/admin.h"
 #include "client/admin/admin_batch.h"
 
+#include <sys/ioctl.h>
+#include <unistd.h>
+
 /* A topic that does not fill the screen in this time is not busy, and is followed as usual. */
 #define HOLD_MS 60000
 /* For the command, the hint and the prompt. */
@@ -14,11 +17,24 @@
 /* Below an answer of unknown height, or one whose top has already scrolled away. */
 #define SPARE_ROWS_DEFAULT 2
 #define COUNT_INTERVAL_MS 1000
+/* A longer backlog would flood the terminal. */
+#define BACKLOG_RECORDS_MAX ((int64_t)5000)
+
+bool hold_has_screen(void)
+{
+	struct winsize size;
+
+	return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 0;
+}
 
 void hold_release(struct console *c)
 {
-	if (c->receiver.is_held)
+	const int64_t waiting_count = c->hold.waiting_count;
+
+	if (c->receiver.is_held) {
 		receiver_resume(c);
+		c->hold.backlog_count = MIN(waiting_count, BACKLOG_RECORDS_MAX);
+	}
 	c->hold.answer_rows = 0;
 	c->hold.until_ms = 0;
 }
@@ -28,7 +44,7 @@ void hold_start(struct console *c)
 	struct hold *h = &c->hold;
 	unsigned width, height;
 
-	if (h->answer_rows == 0)
+	if (h->answer_rows == 0 || !hold_has_screen())
 		return;
 	terminal_size(&width, &height);
 	h->until_ms = clock_mono_ms() + HOLD_MS;

@@ -150,7 +150,7 @@ void receiver_resume(struct console *c)
 		(void)!consumer_pause(c->receiver.consumer, parts[i].topic, parts[i].partition,
 				      merge_count(c->receiver.merge, parts[i].partition) > 0);
 	c->receiver.is_paused = c->receiver.is_held = false;
-	c->hold.waiting_count = c->hold.counted_ms = 0;
+	c->hold.waiting_count = c->hold.backlog_count = c->hold.counted_ms = 0;
 	c->receiver.reported = (struct err){0};
 	display_restart(c);
 }
@@ -381,6 +381,11 @@ static bool receiver_show(struct console *c, const struct record_view *v)
 		console_say(c, TONE_DIM, "Press Enter to %s.", r->is_held ? "resume" : "retry");
 		r->is_paused = true;
 		return false;
+	}
+	if (c->hold.backlog_count > 0) {
+		c->hold.backlog_count--;
+		if (!r->is_paging)
+			display_restart(c);
 	}
 	r->match_count += selected > 0;
 	receiver_count(c, v, selected > 0);

@@ -111,9 +111,10 @@ avro_order()
 	k producer "$T" --key '{"id":7}' --key-schema key.avsc <<<new
 	printf '%s\n' '"a":1' a:2 0@0:3 keyless | put "$T" -K :
 	sees_like '*keyless*>'
-	for key in '{"id":7}' '"a"' 0@0; do
+	for key in '{"id":7}' '"a"' 0@0 '\x00\x07'; do
 		enter "\\tombstone $key" 'error: *address'
 	done
+	enter '\tombstone [a]' 'omit the brackets'
 	enter '\tombstone 0@6' 'has no key'
 	enter "\\tombstone '0@0'" '0@7 ?0@0? (null)'
 }
@@ -146,10 +147,29 @@ avro_order()
 	enter '\show 0@0' wanted
 	seq 50 | put "$T"
 	sees_like '*0@18 18?Press Enter* (32 waiting, paused)>'
-	put "$T" <<<last
-	sees_like '* (33 waiting, paused)>'
+	seq 51 400 | put "$T"
+	sees_like '* (382 waiting, paused)>'
 	terminal capture-pane -p | grep -F '> \show'
-	enter '' '0@19 19*0@51 last' "$P>"
+	enter '' '0@19 19*0@400 400' "$P>"
+	diff <(screen | awk '/^0@/ { print $2 }') <(seq 19 400)
+}
+
+@test "console: a script under a pseudo-terminal meets no pager" {
+	jq -nc '[range(150)]' | put "$T"
+	for rows in 0 24; do
+		PAGER=false run -0 timeout 120 script -qec \
+			"stty rows $rows; $KAVKA_BIN console $T --profile dev" /dev/null \
+			<<<$'\\show 0@0\n\\q'
+		out_has '  149'
+	done
+}
+
+@test "consumer: --key takes the shown escapes only with --readable" {
+	printf '%s\n' $'a\tb:1' 'a\tb:2' $'a\tb:3' | put "$T" -K :
+	run --separate-stderr -0 k consumer "$T" -eq --key 'a\tb' -f %s
+	out 2
+	[ "$(grep -c 'is literal.*--readable' <<<"$stderr")" = 1 ]
+	[ "$(k consumer "$T" -eq --key 'a\tb' --readable -f %s)" = 123 ]
 }
 
 @test "console: reading from a time merges the partitions, across batches and pages" {
@@ -170,6 +190,11 @@ avro_order()
 		enter "$line" 'nothing was sent' ' (read-only)>'
 	done
 	enter "\\topics delete $T --yes" refused
+	enter "\\topics delete $T --yes --profile dev" refused
+	enter "\\topics delete $T --yes -b localhost:${BROKER##*:}" refused
+	echo '"int"' >int.avsc
+	enter "\\registry register $T int.avsc --registry $KAVKA_REGISTRY_URL" refused
+	enter "\\topics list --profile dev" "$T*dev/"
 	enter "\\group $T" refused
 	put "$T" <<<first
 	sees_like '*0@0 first*>'
