@@ -1,6 +1,7 @@
 /* clients: who is connected to a cluster, what they write and read, and which errors they get. */
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/terminal/view.h"
 #include "cmd/clients/clients_int.h"
 
 #include "client/admin/admin_group.h"
@@ -282,6 +283,10 @@ static int clients_run(struct run *run, void *data)
 	if (format == OUTPUT_JSON) {
 		for (size_t i = 0; i < l.count; i++)
 			clients_print_json(&l.rows[i]);
+	} else if (view_is_shown(run, &l.args->output)) {
+		clients_print_view(l.rows, l.count, &run->arena);
+		if (l.activity.known_count > 0)
+			output_note(run, "--output table adds software and traffic");
 	} else {
 		clients_print_table(l.rows, l.count, &run->arena);
 	}

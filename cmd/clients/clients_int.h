@@ -14,6 +14,8 @@ struct listed_client {
 };
 
 void clients_print_table(const struct listed_client *rows, size_t count, struct arena *arena);
+/* For a terminal: fewer columns, and below them the clients that get errors or are throttled. */
+void clients_print_view(const struct listed_client *rows, size_t count, struct arena *arena);
 void clients_print_json(const struct listed_client *row);
 
 #endif

@@ -1,3 +1,4 @@
+#include "cmd/cli/terminal/view.h"
 #include "cmd/clients/clients_int.h"
 
 #include "base/text_list.h"
@@ -80,14 +81,14 @@ enum column {
 	USER,
 	HOST,
 	CLIENT_ID,
-	SOFTWARE,
 	CONNS,
 	IDLE,
+	WRITES,
+	READS,
+	SOFTWARE,
 	IN,
 	OUT,
 	THROTTLED,
-	WRITES,
-	READS,
 	LAST_ERROR,
 	COLUMN_COUNT,
 };
@@ -117,21 +118,57 @@ static void table_add(struct grid *g, const struct listed_client *row)
 	cells[READS] = topics_cell(a, c->reads, c->reads_count, c->has_more_topics);
 	cells[LAST_ERROR] = last_error_cell(a, row);
 	grid_row(g, cells);
-	if (cells[LAST_ERROR])
+	if (cells[LAST_ERROR] && g->column_count > LAST_ERROR)
 		grid_tone(g, LAST_ERROR, TONE_RED);
+}
+
+static struct grid table_of(const struct listed_client *rows, size_t count, unsigned column_count,
+			    struct arena *arena)
+{
+	static const char *const titles[COLUMN_COUNT] = {
+		"USER",  "HOST",     "CLIENT-ID", ">CONNS", ">IDLE",      "WRITES",
+		"READS", "SOFTWARE", ">IN",       ">OUT",   ">THROTTLED", "LAST-ERROR"};
+	struct grid grid;
+
+	grid_init(&grid, arena, titles, column_count);
+	for (size_t i = 0; i < count; i++)
+		table_add(&grid, &rows[i]);
+	return grid;
 }
 
 void clients_print_table(const struct listed_client *rows, size_t count, struct arena *arena)
 {
-	static const char *const titles[COLUMN_COUNT] = {
-		"USER", "HOST", "CLIENT-ID",  "SOFTWARE", ">CONNS", ">IDLE",
-		">IN",  ">OUT", ">THROTTLED", "WRITES",   "READS",  "LAST-ERROR"};
-	struct grid grid;
+	const struct grid grid = table_of(rows, count, COLUMN_COUNT, arena);
 
-	grid_init(&grid, arena, titles, COLUMN_COUNT);
-	for (size_t i = 0; i < count; i++)
-		table_add(&grid, &rows[i]);
 	grid_print(&grid);
+}
+
+static void summary_print(struct arena *a, const char *label, const struct node_activity_sender *s,
+			  const char *text)
+{
+	const char *id = name_cell(a, s->client_id);
+
+	view_field(a, label,
+		   arena_printf(a, "%s at %.*s: %s", id ? id : "a client", STR(s->host), text));
+}
+
+void clients_print_view(const struct listed_client *rows, size_t count, struct arena *arena)
+{
+	struct grid grid = table_of(rows, count, READS + 1, arena);
+
+	view_truncate(&grid, "CLIENT-ID");
+	grid_print(&grid);
+	print_byte('\n');
+	for (size_t i = 0; i < count; i++) {
+		const struct node_activity_client *c = &rows[i].client;
+		const char *error = last_error_cell(arena, &rows[i]);
+
+		if (error)
+			summary_print(arena, "Last error:", &c->sender, error);
+		if (c->throttled_ms >= 1000)
+			summary_print(arena, "Throttled:", &c->sender,
+				      duration_cell(arena, c->throttled_ms));
+	}
 }
 
 /* ---- JSON ----------------------------------------------------------------------------------- */

@@ -218,6 +218,20 @@ shows()
 	kavka lab resume 3
 }
 
+@test "clients: the table fits, and errors follow below it" {
+	[ "$KAVKA_BROKER" = kavka ] || skip "of kavka's own broker"
+	local id=billing-0d9c1f0e-7a53-4c2b-9f55-StreamThread-1-producer
+
+	kavka topics create invoices --config max.message.bytes=500 --wait
+	echo a | put invoices -X "client.id=$id"
+	run ! put invoices -X client.id=bulk <<<"$(printf '%0600d' 0)"
+	typed clients -t invoices
+	shows "ANONYMOUS 127.0.0.1 billing.*producer [0-9]+ .* invoices -" \
+		"Last error: bulk at 127.0.0.1: MESSAGE_TOO_LARGE on topic invoices.*"
+	at_terminal clients -t invoices --output table
+	shows ".* $id .* librdkafka/.*"
+}
+
 @test "clients: any broker shows the members of groups, and others than kavka's warn" {
 	is_listed()
 	{
