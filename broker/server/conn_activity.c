@@ -59,6 +59,7 @@ static bool error_is_routine(int16_t code)
 	case KERR_COORDINATOR_NOT_AVAILABLE:
 	case KERR_NOT_COORDINATOR:
 	case KERR_GROUP_ID_NOT_FOUND:
+	case KERR_OPERATION_NOT_ATTEMPTED:
 	case KERR_MEMBER_ID_REQUIRED:
 	case KERR_REBALANCE_IN_PROGRESS:
 	case KERR_CONCURRENT_TRANSACTIONS: return true;
@@ -182,6 +183,21 @@ static void note_coordinator_errors(const struct server_request *sr)
 			   response->coordinators[i].key);
 }
 
+/* Before transaction version 2, a transactional producer is denied here, and sends no Produce. */
+static void note_add_partitions_errors(const struct server_request *sr)
+{
+	const struct add_partitions_to_txn_response *response = sr->r.response;
+
+	for (int32_t i = 0; i < response->results_by_topic_v3_and_below_count; i++) {
+		const struct add_partitions_to_txn_response_topic_result *t =
+			&response->results_by_topic_v3_and_below[i];
+
+		for (int32_t j = 0; j < t->results_by_partition_count; j++)
+			note_error(sr, t->results_by_partition[j].partition_error_code, ACL_TOPIC,
+				   t->name);
+	}
+}
+
 /* The errors of other APIs are attributed to the request's group or transactional id, if any. */
 struct other_request {
 	const struct server_request *sr;
@@ -207,6 +223,8 @@ static void note_errors(const struct server_request *sr)
 		note_metadata_errors(sr);
 	} else if (r->api->key == API_FIND_COORDINATOR) {
 		note_coordinator_errors(sr);
+	} else if (r->api->key == API_ADD_PARTITIONS_TO_TXN) {
+		note_add_partitions_errors(sr);
 	} else {
 		struct other_request other = {.sr = sr};
 

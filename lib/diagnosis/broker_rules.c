@@ -23,6 +23,8 @@
 /* A healthy client has one or two connections to each broker. */
 #define LEAK_CONNECTIONS_MIN 100
 #define LEAK_CONNECTIONS_PER_BROKER_MIN 20
+/* A leak has stopped after a pause of a tenth of its age, but not within this minimum. */
+#define LEAK_PAUSE_MS_MIN ((int64_t)5000)
 
 static bool series_continues(const struct node_activity_series *s)
 {
@@ -97,13 +99,16 @@ static int application_order(const void *a, const void *b)
 static bool connections_leak(const struct node_activity_client *c, size_t broker_count)
 {
 	int64_t open = c->connections;
+	int64_t pause_ms_max = MAX(c->oldest_connection_ms / 10, LEAK_PAUSE_MS_MIN);
 
 	if (open < LEAK_CONNECTIONS_MIN ||
 	    open < LEAK_CONNECTIONS_PER_BROKER_MIN * (int64_t)broker_count)
 		return false;
+	if (c->newest_connection_ms > MIN(pause_ms_max, RECENT_MS))
+		return false;
 	/* Even a leaked client may close its bootstrap connection. */
 	return c->unused_connections > open * 2 / 3 && c->closed_connections <= 2 * open &&
-	       c->newest_connection_ms <= MIN(c->oldest_connection_ms / 2, RECENT_MS);
+	       c->newest_connection_ms <= c->oldest_connection_ms / 2;
 }
 
 /* Named after the client id with most of the connections, or else "producer-*". */
@@ -248,6 +253,7 @@ static const char *denied_operation(const struct node_activity_error *e)
 {
 	switch (e->api_key) {
 	case API_PRODUCE:
+	case API_ADD_PARTITIONS_TO_TXN:
 	case API_INIT_PRODUCER_ID: return "Write";
 	case API_FETCH:
 	case API_SHARE_FETCH:
@@ -275,6 +281,13 @@ static const char *denied_option(const struct node_activity_error *e)
 	}
 }
 
+/* An idempotent producer that may write no topic gets no producer id, so it sends no Produce. */
+static bool is_producer_id_denial(const struct node_activity_error *e)
+{
+	return e->api_key == API_INIT_PRODUCER_ID &&
+	       e->error_code == KERR_CLUSTER_AUTHORIZATION_FAILED;
+}
+
 static bool is_continuing_denial(const struct node_activity_client *c,
 				 const struct node_activity_error *e)
 {
@@ -284,8 +297,9 @@ static bool is_continuing_denial(const struct node_activity_client *c,
 	/* kavka's monitoring commands try optional reads each time that they run. */
 	if (str_is(c->software_name, "kavka") && (is_lookup || e->api_key == API_FETCH))
 		return false;
-	return denied_option(e) && (is_lookup || denied_operation(e)) &&
-	       series_continues(&e->series);
+	if (!series_continues(&e->series))
+		return false;
+	return is_producer_id_denial(e) || (denied_option(e) && (is_lookup || denied_operation(e)));
 }
 
 void rule_continuing_denial(const struct facts *facts, struct finding *f)
@@ -298,6 +312,17 @@ void rule_continuing_denial(const struct facts *facts, struct finding *f)
 
 	const char *sender = cite_sender(f, &worst.client->sender);
 	const char *operation = denied_operation(e);
+
+	if (is_producer_id_denial(e)) {
+		finding_state(f, SEVERITY_WARN, CAUSE_PROVEN,
+			      sender_subject(f, &worst.client->sender),
+			      "%s is denied a producer id, since it has Write on no topic: %s",
+			      sender, cite_series(f, &e->series, worst.count));
+		evidence_text(f, "operation", str_of(operation));
+		finding_advise(f, "if it should have access, allow it Write on its topics");
+		return;
+	}
+
 	const char *resource =
 		arena_printf(f->arena, "%s %s", denied_option(e), quote_word(f, e->resource.name));
 

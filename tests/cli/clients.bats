@@ -142,6 +142,19 @@ tables()
 	done
 }
 
+@test "clients: a transactional producer's denial names the topic" {
+	kavka acls add --topic "$T" --allow-principal User:shop --operation Describe
+	kavka acls add --transactional-id "$T" --allow-principal User:shop --operation Write
+	is_denied()
+	{
+		echo a | BROKER=$SECURED put "$T" -X "transactional.id=$T" -X client.id=txn \
+			-X security.protocol=sasl_plaintext -X sasl.mechanism=PLAIN \
+			-X sasl.username=shop -X sasl.password=pw || true
+		row txn "any(.errors[]; .api == \"AddPartitionsToTxn\" and .resource == \$t)"
+	}
+	wait_for 30 is_denied
+}
+
 @test "doctor: names who deleted a topic, and why a group rebalanced" {
 	echo a | put "$T"
 	kavka consumer "$T" --group "$T" --from-beginning --max-messages 1 --command-property client.id=m

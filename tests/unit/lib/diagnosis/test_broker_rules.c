@@ -102,6 +102,8 @@ static void test_a_leak_but_not_a_fleet_or_a_pool(void **state UNUSED)
 	expect("connection-leak", SEVERITY_WARN, "shop-2 (User:shop at h) leaks");
 	c->newest_connection_ms = 55000;
 	expect_silence(); /* opened together */
+	c->newest_connection_ms = 10000;
+	expect_silence(); /* an idle fleet has finished starting */
 	c->newest_connection_ms = 0;
 	c->closed_connections = 5000;
 	expect_silence(); /* closed again */
@@ -168,6 +170,21 @@ static void test_a_continuing_denial_but_not_a_probe(void **state UNUSED)
 	e->api_key = API_FETCH;
 	expect("continuing-denial", SEVERITY_WARN, "denied Read");
 	activity->clients->software_name = STR_LIT("kavka");
+	expect_silence();
+}
+
+static void test_the_denials_that_precede_a_produce_request(void **state UNUSED)
+{
+	struct node_activity_error *e =
+		add_error(API_ADD_PARTITIONS_TO_TXN, KERR_TOPIC_AUTHORIZATION_FAILED);
+
+	expect("continuing-denial", SEVERITY_WARN, "Write on topic orders");
+	e->error_code = KERR_CLUSTER_AUTHORIZATION_FAILED;
+	e->resource = (struct node_activity_resource){0};
+	expect_silence();
+	e->api_key = API_INIT_PRODUCER_ID;
+	expect("continuing-denial", SEVERITY_WARN, "denied a producer id");
+	e->series = burst;
 	expect_silence();
 }
 
@@ -242,6 +259,7 @@ int main(void)
 		TEST(test_a_leak_of_numbered_clients_on_one_host),
 		TEST(test_a_failing_login_but_not_a_typo),
 		TEST(test_a_continuing_denial_but_not_a_probe),
+		TEST(test_the_denials_that_precede_a_produce_request),
 		TEST(test_the_errors_of_several_brokers_form_one_series),
 		TEST(test_refused_records_but_not_a_limit_at_work),
 		TEST(test_an_obsolete_client_but_not_a_version_probe),
