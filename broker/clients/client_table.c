@@ -120,7 +120,7 @@ static void table_attach(struct client_table *t, struct client_conn *c, const st
 	c->row = row;
 }
 
-static void table_detach(struct client_table *t, struct client_conn *c, int64_t now_ms)
+void client_conn_detach(struct client_table *t, struct client_conn *c, int64_t now_ms)
 {
 	struct client_row *row = c->row;
 
@@ -149,7 +149,7 @@ void client_conn_attach(struct client_table *t, struct client_conn *c,
 	const struct row_key key = row_key_of(sender);
 
 	if (c->row)
-		table_detach(t, c, now_ms);
+		client_conn_detach(t, c, now_ms);
 	table_attach(t, c, &key, now_ms);
 	if (software_name.len == 0)
 		return;
@@ -162,7 +162,7 @@ void client_conn_close(struct client_table *t, struct client_conn *c, int64_t no
 	if (!c->row)
 		return;
 	c->row->closed_count++;
-	table_detach(t, c, now_ms);
+	client_conn_detach(t, c, now_ms);
 }
 
 void client_conn_leave(struct client_table *from, struct client_conn *c, int64_t now_ms)
@@ -170,7 +170,7 @@ void client_conn_leave(struct client_table *from, struct client_conn *c, int64_t
 	if (!c->row)
 		return;
 	c->moving = xmemdup(c->row, sizeof(*c->row));
-	table_detach(from, c, now_ms);
+	client_conn_detach(from, c, now_ms);
 }
 
 /* The old row may expire, so the new one inherits what the connection will not repeat: its

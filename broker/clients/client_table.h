@@ -50,6 +50,8 @@ bool client_conn_has_id(const struct client_conn *c, struct str client_id);
 void client_conn_attach(struct client_table *t, struct client_conn *c,
 			const struct node_activity_sender *sender, struct str software_name,
 			struct str software_version, int64_t now_ms);
+/* Undoes that, without counting a closed connection. */
+void client_conn_detach(struct client_table *t, struct client_conn *c, int64_t now_ms);
 /* These three accept a detached connection. One that moves leaves its counts behind. */
 void client_conn_close(struct client_table *t, struct client_conn *c, int64_t now_ms);
 void client_conn_leave(struct client_table *from, struct client_conn *c, int64_t now_ms);

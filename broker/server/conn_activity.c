@@ -8,12 +8,12 @@
 
 #define FRAME_PREFIX_BYTES 4
 
-static struct node_activity_sender sender_of(const struct server_conn *sc, const char *principal,
+static struct node_activity_sender sender_of(const char *client_host, const char *principal,
 					     struct str client_id)
 {
 	return (struct node_activity_sender){
 		.principal = str_of(principal),
-		.host = str_of(sc->client_host + strlen("/")),
+		.host = str_of(client_host + strlen("/")),
 		.client_id = client_id,
 	};
 }
@@ -24,7 +24,7 @@ void conn_activity_failed_login(const struct server_conn *sc, struct str client_
 				const char *reason)
 {
 	const char *principal = sc->sasl ? sasl_session_claimed_principal(sc->sasl) : NULL;
-	const struct node_activity_sender sender = sender_of(sc, principal, client_id);
+	const struct node_activity_sender sender = sender_of(sc->client_host, principal, client_id);
 
 	login_table_add(sc->shard->shard.failed_logins, &sender, sc->listener->name, reason,
 			clock_mono_ms());
@@ -67,39 +67,43 @@ static bool error_is_routine(int16_t code)
 	}
 }
 
-static void note_error(const struct server_request *sr, int16_t code, enum acl_resource type,
-		       struct str name)
+/* A finished request, and where it was counted. */
+struct note {
+	const struct request *r;
+	struct client_conn *client;
+};
+
+static void note_error(const struct note *n, int16_t code, enum acl_resource type, struct str name)
 {
 	if (!error_is_routine(code))
-		client_conn_add_error(&sr->conn->client, code,
+		client_conn_add_error(n->client, code,
 				      (struct node_activity_resource){(int8_t)type, name});
 }
 
 /* Depending on its version, a response has the id of a topic or its name. */
-static void note_topic(const struct server_request *sr, struct uuid id, struct str name,
+static void note_topic(const struct note *n, struct uuid id, struct str name,
 		       enum topic_access access)
 {
 	if (uuid_is_zero(id)) {
-		const struct image_topic *topic = image_topic_by_name(sr->r.shard->image, name);
+		const struct image_topic *topic = image_topic_by_name(n->r->shard->image, name);
 
 		if (!topic)
 			return;
 		id = topic->id;
 	}
-	client_conn_add_topic(&sr->conn->client, id, access);
+	client_conn_add_topic(n->client, id, access);
 }
 
-static void note_topic_error(const struct server_request *sr, struct uuid id, struct str name,
-			     int16_t code)
+static void note_topic_error(const struct note *n, struct uuid id, struct str name, int16_t code)
 {
-	const struct image_topic *topic = image_topic_by_id(sr->r.shard->image, id);
+	const struct image_topic *topic = image_topic_by_id(n->r->shard->image, id);
 
-	note_error(sr, code, ACL_TOPIC, topic ? topic->name : name);
+	note_error(n, code, ACL_TOPIC, topic ? topic->name : name);
 }
 
-static void note_produce(const struct server_request *sr)
+static void note_produce(const struct note *n)
 {
-	const struct produce_response *response = sr->r.response;
+	const struct produce_response *response = n->r->response;
 
 	for (int32_t i = 0; i < response->responses_count; i++) {
 		const struct produce_response_topic_produce_response *t = &response->responses[i];
@@ -111,16 +115,16 @@ static void note_produce(const struct server_request *sr)
 			if (code == KERR_NONE)
 				is_written = true;
 			else
-				note_error(sr, code, ACL_TOPIC, t->name);
+				note_error(n, code, ACL_TOPIC, t->name);
 		}
 		if (is_written)
-			note_topic(sr, t->topic_id, t->name, TOPIC_ACCESS_WRITE);
+			note_topic(n, t->topic_id, t->name, TOPIC_ACCESS_WRITE);
 	}
 }
 
-static void note_fetch(const struct server_request *sr)
+static void note_fetch(const struct note *n)
 {
-	const struct fetch_response *response = sr->r.response;
+	const struct fetch_response *response = n->r->response;
 
 	for (int32_t i = 0; i < response->responses_count; i++) {
 		const struct fetch_response_fetchable_topic_response *t = &response->responses[i];
@@ -132,19 +136,19 @@ static void note_fetch(const struct server_request *sr)
 			if (code == KERR_NONE)
 				is_read = true;
 			else
-				note_topic_error(sr, t->topic_id, t->topic, code);
+				note_topic_error(n, t->topic_id, t->topic, code);
 		}
 		if (is_read)
-			note_topic(sr, t->topic_id, t->topic, TOPIC_ACCESS_READ);
+			note_topic(n, t->topic_id, t->topic, TOPIC_ACCESS_READ);
 	}
 }
 
-static void note_share_fetch(const struct server_request *sr)
+static void note_share_fetch(const struct note *n)
 {
-	const struct share_fetch_request *request = sr->r.body;
-	const struct share_fetch_response *response = sr->r.response;
+	const struct share_fetch_request *request = n->r->body;
+	const struct share_fetch_response *response = n->r->response;
 
-	note_error(sr, response->error_code, ACL_GROUP, request->group_id);
+	note_error(n, response->error_code, ACL_GROUP, request->group_id);
 	for (int32_t i = 0; i < response->responses_count; i++) {
 		struct uuid id = response->responses[i].topic_id;
 
@@ -152,55 +156,55 @@ static void note_share_fetch(const struct server_request *sr)
 			int16_t code = response->responses[i].partitions[j].error_code;
 
 			if (code == KERR_NONE)
-				client_conn_add_topic(&sr->conn->client, id, TOPIC_ACCESS_READ);
+				client_conn_add_topic(n->client, id, TOPIC_ACCESS_READ);
 			else
-				note_topic_error(sr, id, STR_NULL, code);
+				note_topic_error(n, id, STR_NULL, code);
 		}
 	}
 }
 
-static void note_metadata_errors(const struct server_request *sr)
+static void note_metadata_errors(const struct note *n)
 {
-	const struct metadata_response *response = sr->r.response;
+	const struct metadata_response *response = n->r->response;
 
 	for (int32_t i = 0; i < response->topics_count; i++)
-		note_error(sr, response->topics[i].error_code, ACL_TOPIC, response->topics[i].name);
+		note_error(n, response->topics[i].error_code, ACL_TOPIC, response->topics[i].name);
 }
 
-static void note_coordinator_errors(const struct server_request *sr)
+static void note_coordinator_errors(const struct note *n)
 {
-	const struct find_coordinator_request *request = sr->r.body;
-	const struct find_coordinator_response *response = sr->r.response;
+	const struct find_coordinator_request *request = n->r->body;
+	const struct find_coordinator_response *response = n->r->response;
 	enum acl_resource type = ACL_GROUP;
 
 	if (request->key_type == COORDINATOR_TRANSACTION)
 		type = ACL_TRANSACTIONAL_ID;
 	else if (request->key_type != COORDINATOR_GROUP)
 		return;
-	note_error(sr, response->error_code, type, request->key);
+	note_error(n, response->error_code, type, request->key);
 	for (int32_t i = 0; i < response->coordinators_count; i++)
-		note_error(sr, response->coordinators[i].error_code, type,
+		note_error(n, response->coordinators[i].error_code, type,
 			   response->coordinators[i].key);
 }
 
 /* Before transaction version 2, a transactional producer is denied here, and sends no Produce. */
-static void note_add_partitions_errors(const struct server_request *sr)
+static void note_add_partitions_errors(const struct note *n)
 {
-	const struct add_partitions_to_txn_response *response = sr->r.response;
+	const struct add_partitions_to_txn_response *response = n->r->response;
 
 	for (int32_t i = 0; i < response->results_by_topic_v3_and_below_count; i++) {
 		const struct add_partitions_to_txn_response_topic_result *t =
 			&response->results_by_topic_v3_and_below[i];
 
 		for (int32_t j = 0; j < t->results_by_partition_count; j++)
-			note_error(sr, t->results_by_partition[j].partition_error_code, ACL_TOPIC,
+			note_error(n, t->results_by_partition[j].partition_error_code, ACL_TOPIC,
 				   t->name);
 	}
 }
 
 /* The errors of other APIs are attributed to the request's group or transactional id, if any. */
 struct other_request {
-	const struct server_request *sr;
+	const struct note *n;
 	const struct str *group, *transactional_id;
 };
 
@@ -209,24 +213,22 @@ static bool note_other_error(void *ctx, int16_t code)
 	const struct other_request *o = ctx;
 
 	if (o->transactional_id && code != KERR_GROUP_AUTHORIZATION_FAILED)
-		note_error(o->sr, code, ACL_TRANSACTIONAL_ID, *o->transactional_id);
+		note_error(o->n, code, ACL_TRANSACTIONAL_ID, *o->transactional_id);
 	else
-		note_error(o->sr, code, ACL_GROUP, o->group ? *o->group : STR_NULL);
+		note_error(o->n, code, ACL_GROUP, o->group ? *o->group : STR_NULL);
 	return false;
 }
 
-static void note_errors(const struct server_request *sr)
+static void note_errors(const struct note *n)
 {
-	const struct request *r = &sr->r;
+	const struct request *r = n->r;
 
 	if (r->api->key == API_METADATA) {
-		note_metadata_errors(sr);
+		note_metadata_errors(n);
 	} else if (r->api->key == API_FIND_COORDINATOR) {
-		note_coordinator_errors(sr);
-	} else if (r->api->key == API_ADD_PARTITIONS_TO_TXN) {
-		note_add_partitions_errors(sr);
+		note_coordinator_errors(n);
 	} else {
-		struct other_request other = {.sr = sr};
+		struct other_request other = {.n = n};
 
 		/* The names point into the frame, which a handler may have released. */
 		if (r->frame.data) {
@@ -240,10 +242,11 @@ static void note_errors(const struct server_request *sr)
 
 /* ---- Requests ------------------------------------------------------------------------------- */
 
-static void note_request(const struct server_request *sr, int64_t now_ms)
+static void note_request(const struct server_request *sr, struct client_conn *client,
+			 int64_t now_ms)
 {
 	const struct request *r = &sr->r;
-	struct server_conn *sc = sr->conn;
+	const struct server_conn *sc = sr->conn;
 	struct client_request request = {
 		.now_ms = now_ms,
 		.bytes_in = FRAME_PREFIX_BYTES + (int64_t)r->frame.len,
@@ -253,21 +256,23 @@ static void note_request(const struct server_request *sr, int64_t now_ms)
 	};
 
 	/* The length prefix includes the records that are sent from files. */
-	if (sr->is_finished && !r->no_response)
+	if (sc && sr->is_finished && !r->no_response)
 		request.bytes_out = FRAME_PREFIX_BYTES + (int64_t)be32(sr->out.data);
-	if (!client_conn_has_id(&sc->client, r->client_id)) {
+	if (!client_conn_has_id(client, r->client_id)) {
 		const struct node_activity_sender sender =
-			sender_of(sc, r->principal, r->client_id);
+			sender_of(r->client_host, r->principal, r->client_id);
 
-		client_conn_attach(r->shard->clients, &sc->client, &sender, sc->software_name,
-				   sc->software_version, now_ms);
+		client_conn_attach(r->shard->clients, client, &sender,
+				   sc ? sc->software_name : STR_NULL,
+				   sc ? sc->software_version : STR_NULL, now_ms);
 	}
-	client_conn_count(&sc->client, &request);
+	client_conn_count(client, &request);
 }
 
 void conn_activity_finished(const struct server_request *sr, bool has_errors)
 {
 	const struct request *r = &sr->r;
+	const struct note note = {r, &sr->conn->client};
 	enum conn_peer peer = sr->conn->peer;
 
 	if (r->api->key == API_SASL_HANDSHAKE || r->api->key == API_SASL_AUTHENTICATE) {
@@ -282,15 +287,29 @@ void conn_activity_finished(const struct server_request *sr, bool has_errors)
 		peer = conn_peer_of(r);
 	if (peer != CONN_PEER_CLIENT)
 		return;
-	note_request(sr, sr->ready_us / 1000);
+	note_request(sr, note.client, sr->ready_us / 1000);
 	if (r->api->key == API_PRODUCE)
-		note_produce(sr);
+		note_produce(&note);
 	else if (r->api->key == API_FETCH)
-		note_fetch(sr);
+		note_fetch(&note);
 	else if (r->api->key == API_SHARE_FETCH)
-		note_share_fetch(sr);
+		note_share_fetch(&note);
+	else if (r->api->key == API_ADD_PARTITIONS_TO_TXN)
+		note_add_partitions_errors(&note); /* `has_errors` ignores PartitionErrorCode */
 	else if (has_errors)
-		note_errors(sr);
+		note_errors(&note);
+}
+
+void conn_activity_orphaned(const struct server_request *sr)
+{
+	const struct request *r = &sr->r;
+	struct client_conn client = {0};
+
+	if (r->api->key != API_PRODUCE)
+		return;
+	note_request(sr, &client, sr->ready_us / 1000);
+	note_produce(&(const struct note){r, &client});
+	client_conn_detach(r->shard->clients, &client, sr->ready_us / 1000);
 }
 
 void conn_activity_rejected(const struct server_request *sr)
@@ -303,7 +322,7 @@ void conn_activity_rejected(const struct server_request *sr)
 	if (sc->sasl && !sc->principal) {
 		conn_activity_failed_login(sc, r->client_id, "the listener requires SASL");
 	} else if (r->listener_type == LISTENER_BROKER && !api_has_version(r->api, r->version)) {
-		note_request(sr, r->received_us / 1000);
+		note_request(sr, &sc->client, r->received_us / 1000);
 		client_conn_add_error(&sc->client, KERR_UNSUPPORTED_VERSION,
 				      (struct node_activity_resource){0});
 	}

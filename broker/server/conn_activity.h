@@ -6,6 +6,8 @@
 
 /* A request has its encoded response. `has_errors`: that contains an error code. */
 void conn_activity_finished(const struct server_request *sr, bool has_errors);
+/* Instead, if its connection has closed: a producer with acks=0 exits without waiting. */
+void conn_activity_orphaned(const struct server_request *sr);
 /* A request closes its connection without having been handled. */
 void conn_activity_rejected(const struct server_request *sr);
 /* `reason` is a literal: no text from an unauthenticated peer is kept, except its client id. */

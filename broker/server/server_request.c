@@ -80,6 +80,7 @@ static void request_finished(struct request *r)
 	if (r->is_timed)
 		request_count_throttle(r, sr->throttle_ms);
 	if (!sr->conn) {
+		conn_activity_orphaned(sr);
 		request_free(sr);
 		return;
 	}

@@ -84,6 +84,14 @@ tables()
 	out_has "records from writer (User:ANONYMOUS at 127.0.0.1) were refused"
 }
 
+@test "clients: a producer that disconnects without waiting is listed with its topic" {
+	# Whether the request outlives its connection depends on the shard that accepts it.
+	for i in 1 2 3 4 5 6; do
+		echo a | put "$T" -X acks=0 -X "client.id=hasty-$i"
+		wait_for 20 row "hasty-$i" ".writes == [\$t] and .connections == 0"
+	done
+}
+
 @test "clients: the delay of a quota is counted" {
 	throttled()
 	{
