@@ -19,6 +19,9 @@
 /* Long enough to ask every controller, even if the request to one of them times out. */
 #define JOIN_GRACE_MS 3000
 #define JOIN_POLL_MS 20
+/* The unit's start timeout must not kill a controller while the others get its new credentials. */
+#define REFUSED_STATE "STATUS=Refused by the quorum: see the log\nEXTEND_TIMEOUT_USEC=30000000"
+#define EXTEND_INTERVAL_MS 10000
 
 static const char *notify_path(void)
 {
@@ -63,22 +66,20 @@ void notify_send(const char *state)
 
 struct join_state {
 	bool has_joined, is_refused;
-	struct err why;
 };
 
 static void join_inspect(struct server_shard *s, void *arg)
 {
 	struct join_state *join = arg;
+	struct err why;
 
 	join->has_joined = atomic_load(&s->server->is_ready) && !s->shard.is_image_stale;
-	join->is_refused = control_is_refused(s->shard.control, &join->why);
+	join->is_refused = control_is_refused(s->shard.control, &why);
 }
 
-int notify_joining(struct server *server, struct err *err)
+void notify_joining(struct server *server)
 {
-	int64_t timeout_ms =
-		config_i64(server->config, CONFIG_INITIAL_BROKER_REGISTRATION_TIMEOUT_MS);
-	int64_t started_ms = clock_mono_ms(), due_ms = started_ms + JOIN_GRACE_MS;
+	int64_t due_ms = clock_mono_ms() + JOIN_GRACE_MS, extend_at_ms = 0;
 
 	while (notify_path() && !stop_is_asked()) {
 		int64_t now_ms = clock_mono_ms();
@@ -86,19 +87,18 @@ int notify_joining(struct server *server, struct err *err)
 
 		shard_run(&server->shards[0], join_inspect, &join);
 		if (join.has_joined)
-			break;
-		/* A broker has this deadline anyway, for its registration. */
-		if (join.is_refused && !config_is_broker(server->config) &&
-		    now_ms - started_ms >= timeout_ms)
-			return err_set(err, join.why.code, "%s", err_message(&join.why));
+			return;
 		/* One timeout between two refusals does not mean that the quorum has gone. */
 		if (join.is_refused)
 			due_ms = now_ms + JOIN_GRACE_MS;
 		if (now_ms >= due_ms) {
 			notify_send("READY=1\nSTATUS=Joining the cluster");
-			break;
+			return;
+		}
+		if (join.is_refused && now_ms >= extend_at_ms) {
+			notify_send(REFUSED_STATE);
+			extend_at_ms = now_ms + EXTEND_INTERVAL_MS;
 		}
 		uv_sleep(JOIN_POLL_MS);
 	}
-	return 0;
 }

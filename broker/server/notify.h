@@ -5,14 +5,13 @@
 /* Sends `state`, lines of NAME=VALUE, to $NOTIFY_SOCKET if that is set. A failure is logged. */
 void notify_send(const char *state);
 
-struct err;
 struct server;
 
 /* The other voters may be started only after this node's start has returned. So it reports READY=1
  * within seconds even if it has not joined, unless its quorum refuses it.
  *
- * Blocks the main thread until then, or until the node has joined or must stop. Fails if a refusal
- * outlasts initial.broker.registration.timeout.ms. Without a service manager it does nothing. */
-int notify_joining(struct server *server, struct err *err);
+ * Blocks the main thread until then, or until the node has joined or must stop. Without a service
+ * manager it does nothing. */
+void notify_joining(struct server *server);
 
 #endif

@@ -538,10 +538,9 @@ static int server_start(struct server *server, const struct server_options *opti
 	if (begin.rc < 0)
 		return begin.rc;
 	if (!begin.is_only_voter && config_is_broker(server->config))
-		rc = notify_joining(server, err);
-	if (rc == 0)
-		stop_wait_until_ready(server);
-	return rc;
+		notify_joining(server);
+	stop_wait_until_ready(server);
+	return 0;
 }
 
 static void server_fini(struct server *server)
@@ -601,7 +600,7 @@ int server_run(const struct server_options *options, struct err *err)
 		server_ready_line(&server);
 		/* A dedicated controller is ready once it listens, before it has joined. */
 		if (!config_is_broker(server.config))
-			rc = notify_joining(&server, err);
+			notify_joining(&server);
 	}
 	if (rc == 0 && !stop_is_asked())
 		notify_send("READY=1\nSTATUS=Serving");
