@@ -114,14 +114,8 @@ static void audit_partitions(struct request *r, const char *action, const char *
 
 		for (int32_t j = 0; j < partitions.count; j++) {
 			const int32_t *index = result_field(partitions, j, "PartitionIndex");
-			const int64_t *start_offset = result_field(partitions, j, "LowWatermark");
 
-			if (!result_is_ok(partitions, j))
-				continue;
-			if (start_offset)
-				text_add(&detail, "partition %d before offset %" PRId64, *index,
-					 *start_offset);
-			else
+			if (result_is_ok(partitions, j))
 				text_add(&detail, "partition %d", *index);
 		}
 		if (detail.len > 0)
@@ -136,6 +130,11 @@ static void audit_create_topics(struct request *r)
 	audit_each(r, ACTION_CREATE_TOPIC, ACL_TOPIC, "Topics", "Name");
 }
 
+void audit_streams_topic(struct request *r, struct str topic)
+{
+	audit(r, ACTION_CREATE_TOPIC, ACL_TOPIC, topic, "for a streams group");
+}
+
 static void audit_delete_topics(struct request *r)
 {
 	audit_each(r, ACTION_DELETE_TOPIC, ACL_TOPIC, "Responses", "Name");
@@ -148,7 +147,27 @@ static void audit_create_partitions(struct request *r)
 
 static void audit_delete_records(struct request *r)
 {
-	audit_partitions(r, ACTION_DELETE_RECORDS, "Topics", "Name");
+	const struct delete_records_response *response = r->response;
+
+	for (int32_t i = 0; i < response->topics_count; i++) {
+		struct text detail = {0};
+
+		for (int32_t j = 0; j < response->topics[i].partitions_count; j++) {
+			const struct delete_records_response_partition_result *p =
+				&response->topics[i].partitions[j];
+
+			if (p->error_code == KERR_NONE)
+				text_add(&detail, "partition %d before offset %" PRId64,
+					 p->partition_index, p->low_watermark);
+			/* The leader has deleted the records before it waits for its followers. */
+			else if (p->error_code == KERR_REQUEST_TIMED_OUT)
+				text_add(&detail, "partition %d (not yet on all replicas)",
+					 p->partition_index);
+		}
+		if (detail.len > 0)
+			audit(r, ACTION_DELETE_RECORDS, ACL_TOPIC, response->topics[i].name,
+			      detail.data);
+	}
 }
 
 static void audit_reassignments(struct request *r)

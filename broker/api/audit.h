@@ -14,5 +14,7 @@ void audit_request(struct request *r);
 void audit_configs(struct request *r, const struct alteration *alteration);
 /* For an OffsetCommit that the coordinator takes for a reset. */
 void audit_reset(struct request *r, struct str group_id);
+/* For an internal topic that a StreamsGroupHeartbeat has created. */
+void audit_streams_topic(struct request *r, struct str topic);
 
 #endif

@@ -1,5 +1,6 @@
 /* Kafka Streams applications with group.protocol=streams: StreamsGroupHeartbeat,
  * StreamsGroupDescribe, StreamsGroupTopologyDescriptionUpdate. */
+#include "api/audit.h"
 #include "api/describe.h"
 #include "api/group_ids.h"
 #include "api/handlers.h"
@@ -72,6 +73,8 @@ static void topics_created(struct controller_request *c)
 	for (int32_t i = 0; i < result->topics_count; i++) {
 		enum kafka_error error = (enum kafka_error)result->topics[i].error_code;
 
+		if (error == KERR_NONE)
+			audit_streams_topic(c->request, result->topics[i].name);
 		if (error == KERR_NONE || error == KERR_TOPIC_ALREADY_EXISTS)
 			continue;
 		if (count++ < ERRORS_SHOWN)

@@ -127,7 +127,7 @@ static void shard_topic_changed(void *ctx, const struct image_topic *before,
 		s->metrics->unclean_elections += unclean_elections(before, after);
 	/* A starting node replays old changes, and a stopping one gives up all its leaderships. */
 	if (s->control && before && after && atomic_load(&shard_impl(s)->server->is_ready) &&
-	    !atomic_load(&s->broker->is_stopping))
+	    !s->is_image_stale && !atomic_load(&s->broker->is_stopping))
 		say_leader_changes(before, after);
 	if (!after && !image_topic_by_name(s->image, before->name))
 		metrics_forget_topic(s->metrics, before->name);

@@ -269,6 +269,25 @@ AUTHORIZER=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAu
 	run ! grep 7654321 1.log 2.log
 }
 
+@test "broker: the log names who deleted records, even if a follower made the request time out" {
+	node_format 1 broker.session.timeout.ms=600000
+	node_format 2
+	node_start 1
+	node_start 2
+	k topics create orders --replica-assignment 1:2 --wait
+	seq 3 | k producer orders
+	kill -STOP "${PIDS[2]}"
+	python3 - "${PORTS[1]}" <<-'EOF'
+		import socket, struct, sys
+		header = struct.pack(">hhih3s", 21, 0, 1, 3, b"job")  # DeleteRecords v0
+		body = struct.pack(">ih6siiqi", 1, 6, b"orders", 1, 0, 2, 100)  # offset 2, within 100 ms
+		with socket.create_connection(("127.0.0.1", int(sys.argv[1]))) as s:
+		    s.sendall(struct.pack(">i", len(header + body)) + header + body)
+		    s.recv(1)
+	EOF
+	grep 'delete-records by .* job): partition 0 (not yet on all replicas)' 1.log
+}
+
 @test "broker: the log names a new leader, and the limit that deleted a segment" {
 	node_format 1 log.retention.check.interval.ms=100 log.initial.task.delay.ms=0
 	node_format 2
@@ -297,19 +316,26 @@ AUTHORIZER=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAu
 	node_format 3 "${common[@]}" "$jaas username=guest password=b;" $timeout
 	node_format 4 "${common[@]}" "$jaas username=node password=a;" $timeout
 	sed -i s/kavkaService/otherService/ data4/meta.properties
-	sed "s/data4/data5/; s/voters=1@/bootstrap.servers=/" 4.properties >5.properties
+	sed "s/data2/data5/; s/voters=1@/bootstrap.servers=/; s/ms=5000/ms=1/" 2.properties >5.properties
 	printf '%s\n' node.id=5 process.roles=controller "listeners=CONTROLLER://127.0.0.1:${PORTS[5]}" >>5.properties
-	"$KAVKA_BIN" storage format -t otherServiceTestCluste -c 5.properties --no-initial-controllers
+	"$KAVKA_BIN" storage format -t kavkaServiceTestCluste -c 5.properties --no-initial-controllers
 	node_start 1
 	start_service_manager
 	for id in 2 3 4 5; do node_spawn $id; done
-	for id in 2 3 4 5; do
+	for id in 2 3 4; do
 		wait_for 60 grep 'the quorum refuses this node' $id.log
 	done
 	grep 'WARN.*refuses this node.*Invalid username or password' 2.log
 	grep 'WARN.*refuses this node.*super.users' 3.log
 	grep 'WARN.*refuses this node.*INCONSISTENT_CLUSTER_ID' 4.log
-	[ ! -s notified ]
+	grep 'STATUS=Refused.*EXTEND_TIMEOUT_USEC' notified
+	run ! grep READY notified
+
+	# A dedicated controller outlasts the refusal, as in a rolling change of the password.
+	node_kill 1
+	sed -i 's/=a\b/=wrong/g' 1.properties
+	NOTIFY_SOCKET='' node_start 1
+	wait_for 60 grep -x 'READY=1 STATUS=Serving' notified
 }
 
 @test "broker: an only voter that was formatted again names recover-quorum, which repairs it" {
