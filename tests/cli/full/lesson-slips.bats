@@ -54,6 +54,7 @@ in_each_lesson()
 		stumble "$name" "$1"
 		kavka lab heal --quiet
 	done
+	kavka registry delete users-value --yes
 	for name in $(kavka topics list | grep -v ^_); do
 		kavka topics delete "$name" --wait --quiet
 	done
