@@ -312,7 +312,7 @@ static void node_props(const struct lab *lab, const struct lab_node *node, struc
 	/* Every node syncs each no-op record, and failover does not depend on them. A single
 	 * node writes none unless this is set. */
 	if (lab->node_count > 1)
-		props_set(p, "metadata.max.idle.interval.ms", "5000");
+		props_set(p, "metadata.max.idle.interval.ms", "20000");
 	/* Kafka computes at most one assignment a second, which every test would wait for. */
 	if (lab->is_temporary) {
 		props_set(p, "group.consumer.assignment.interval.ms", "0");
