@@ -83,6 +83,7 @@ static int checks_target_rights(struct migrate *m, bool wants_all, struct arena 
 		return rc;
 	for (size_t i = 0; i < count; i++) {
 		struct str name = topics[i]->target_name;
+		const bool is_new = topics[i]->is_created || topics[i]->is_target_unknown;
 
 		if (!wants_all && topics[i]->failure)
 			continue;
@@ -90,13 +91,11 @@ static int checks_target_rights(struct migrate *m, bool wants_all, struct arena 
 		 * offset commit would hold up their groups. */
 		rights_need(&rights, ACL_TOPIC, name, ACL_READ);
 		rights_need(&rights, ACL_TOPIC, name, writes ? ACL_WRITE : ACL_DESCRIBE_CONFIGS);
-		if (!wants_all)
+		if (!wants_all || !writes)
 			continue;
-		if (writes && !topics[i]->is_created)
-			rights_need(&rights, ACL_TOPIC, name, ACL_DESCRIBE_CONFIGS);
-		if (writes && (topics[i]->is_created || topics[i]->is_grown))
-			rights_need(&rights, ACL_TOPIC, name,
-				    topics[i]->is_created ? ACL_CREATE : ACL_ALTER);
+		rights_need(&rights, ACL_TOPIC, name, is_new ? ACL_CREATE : ACL_DESCRIBE_CONFIGS);
+		if (!is_new && topics[i]->is_grown)
+			rights_need(&rights, ACL_TOPIC, name, ACL_ALTER);
 	}
 	for (size_t i = 0; i < m->group_count; i++)
 		if (group_is_related(m, &m->groups[i]))

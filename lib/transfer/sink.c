@@ -90,6 +90,18 @@ static int sink_take_topic(struct transfer *t, const struct metadata_response_to
 	return 0;
 }
 
+static void sink_mark_unknown(struct transfer *t, const struct metadata_response *m)
+{
+	for (int32_t i = 0; i < m->topics_count; i++) {
+		struct topic *topic = sink_topic(t, m->topics[i].name);
+		const int code = m->topics[i].error_code;
+
+		if (topic)
+			topic->pub.is_target_unknown = code == KERR_UNKNOWN_TOPIC_OR_PARTITION ||
+						       code == KERR_TOPIC_AUTHORIZATION_FAILED;
+	}
+}
+
 /* Looks up the state topic and, with `has_targets`, the targets that lack partitions. Returns how
  * many of them are still missing or too small, or an error. */
 static int sink_look_up(struct transfer *t, bool has_targets, struct err *err)
@@ -110,6 +122,7 @@ static int sink_look_up(struct transfer *t, bool has_targets, struct err *err)
 	if (rc == 0) {
 		t->sink.broker_count = m->brokers_count;
 		t->sink.cluster_id = str_dup(&t->session_arena, m->cluster_id);
+		sink_mark_unknown(t, m);
 	}
 	for (int32_t i = 0; rc == 0 && i < m->topics_count; i++)
 		rc = sink_take_topic(t, &m->topics[i], &arena, err);

@@ -99,6 +99,8 @@ struct transfer_topic {
 	int32_t part_count;
 	bool is_created; /* the target, by this run */
 	bool is_grown;   /* the same for its partition count */
+	/* At the last lookup, the target did not exist or ACLs hid it. */
+	bool is_target_unknown;
 	/* For a writer's resume(), which must clear it: the source has lost records that the store
 	 * has, and may have others at their offsets. */
 	bool is_truncated;

@@ -130,9 +130,9 @@ ROWS = [
     Row("migrate -t t@ --to OTHER --transactional-id x@ --exclude acls,quotas",
         "Read:t@ DescribeConfigs:t@ Describe:cluster Describe:groups"),
     Row("migrate -t n@ -b OTHER --transactional-id x@ --exclude groups,acls,quotas",
-        "Read:n@ Write:n@ DescribeConfigs:n@ Write:x@ "
+        "Read:n@ Write:n@ Create:n@ Write:x@ "
         "Read:own@__kavka_transfer Write:own@__kavka_transfer Create:own@__kavka_transfer",
-        "producer n@ -b OTHER; topics create n@ --wait"),
+        "producer n@ -b OTHER"),
     Row("backup saved@ -t t@", "Read:t@ DescribeConfigs:t@ Describe:cluster Describe:groups"),
     Row("restore saved@ --as n@ --dry-run",
         "Read:n@ Write:n@ Create:n@ DescribeConfigs:n@ Write:ids "
@@ -183,7 +183,7 @@ def perform(cluster, suffix, row, rights):
                       suffix)
     # A broker that has the last topic has the earlier ACLs too.
     for line in ("topics create t@ -p 1 --wait", "producer t@",
-                 "groups reset g@ -t t@ --to-earliest --execute", *row.setup.split("; "),
+                 "groups reset g@ -t t@ --to-earliest --execute", row.setup,
                  "topics create last@ -p 1 --wait"):
         if line:
             cluster.kavka(line, suffix)
