@@ -76,6 +76,7 @@ ids_have_expired()
 	for name in "$T"{,-copy,-lines,-moved}; do
 		wait_for 60 has "$name" "1 2 3"
 	done
+	grep -rq "restarting from the committed offsets" "$(worker_dir one)"
 	[ -z "$(cat input.log copy.log)" ]
 }
 

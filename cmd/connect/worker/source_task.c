@@ -646,6 +646,8 @@ static int source_restart(struct source_task *source, struct err *err)
 		rc = producer_begin(source->producer, err);
 	if (rc < 0)
 		return rc;
+	task_warn(source->task,
+		  "the transactional id has expired: restarting from the committed offsets");
 	source_stop_for_restart(source);
 	ledger_fini(&source->ledger);
 	ledger_init(&source->ledger, source->connector->source.has_independent_partitions);
