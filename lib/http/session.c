@@ -10,6 +10,7 @@
 #include "base/say.h"
 #include "http/java_proxy.h"
 #include "http/transient.h"
+#include "tls/tls_renewal.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -36,6 +37,7 @@ struct http_session {
 	struct http_client client;
 	struct arena arena; /* the config */
 	struct http_config config;
+	struct tls_pem_renewal *renewal; /* of config.stores; may be NULL */
 	struct address *addresses;
 	size_t address_count;
 	size_t current;     /* the address that is tried first */
@@ -149,6 +151,7 @@ int http_session_new(struct http_session **out, const struct http_config *config
 	s->config.stores = (struct tls_pem){.trusted = session_copy(s, config->stores.trusted),
 					    .chain = session_copy(s, config->stores.chain),
 					    .key = session_copy(s, config->stores.key)};
+	s->renewal = tls_pem_renewal_new(&config->store_options, &s->arena);
 	rc = session_parse_urls(s, config->urls ? config->urls : "", err);
 	if (rc < 0) {
 		http_session_free(s);
@@ -168,7 +171,8 @@ void http_session_free(struct http_session *s)
 }
 
 int http_stores_read(tls_setting setting, const void *ctx, const char *ca, const char *cert,
-		     const char *key, struct arena *arena, struct tls_pem *out, struct err *err)
+		     const char *key, struct arena *arena, struct http_config *config,
+		     struct err *err)
 {
 	struct tls_options options = tls_options_of_stores(setting, ctx);
 
@@ -181,7 +185,8 @@ int http_stores_read(tls_setting setting, const void *ctx, const char *ca, const
 		options.key_location = key;
 		options.keystore_key = options.keystore_certificate_chain = NULL;
 	}
-	return tls_export_pem(&options, arena, out, err);
+	config->store_options = options;
+	return tls_export_pem(&options, arena, &config->stores, err);
 }
 
 /* ---- Protection --------------------------------------------------------------------------- */
@@ -480,6 +485,9 @@ static int session_load(const struct http_session *s, struct err *err)
 static int session_attempt(struct http_session *s, struct http_exchange *x, struct rounds *rounds,
 			   struct err *err)
 {
+	if (s->renewal)
+		tls_pem_renewal_refresh(s->renewal, &s->config.stores);
+
 	const struct http_config *c = &s->config;
 	const struct address *address = &s->addresses[s->current];
 	char *url = xasprintf("%s%s", address->url, x->path);

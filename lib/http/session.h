@@ -46,6 +46,8 @@ struct http_config {
 	struct tls_pem stores;        /* for https */
 	int64_t timeout_ms;           /* of one attempt; 0: no limit */
 	bool (*is_interrupted)(void); /* NULL: a request is never aborted */
+	/* The origin of `stores`, whose files are reloaded when they change. May be zero. */
+	struct tls_options store_options;
 	/* For a daemon, which may lose records with a request: during an outage,
 	 * http_session_call() retries until both `retry_count` and `retry_ms` are reached, and
 	 * HTTP_CONNECT_MS does not apply. Other sessions fail fast for a while after an outage. */
@@ -104,9 +106,9 @@ MUST_USE int http_session_parse(const struct http_session *s, const struct http_
 				json_t **out, struct err *err);
 
 /* Reads the stores that `setting` names by their ssl.* keys. Each of the PEM files, which may be
- * NULL, replaces its store. Errors of tls_export_pem(). */
+ * NULL, replaces its store. Sets `stores` and `store_options`. Errors of tls_export_pem(). */
 MUST_USE int http_stores_read(tls_setting setting, const void *ctx, const char *ca,
 			      const char *cert, const char *key, struct arena *arena,
-			      struct tls_pem *out, struct err *err);
+			      struct http_config *config, struct err *err);
 
 #endif

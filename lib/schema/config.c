@@ -117,8 +117,7 @@ int config_read(struct http_config *out, const struct registry_args *args,
 		return err_set(err, E_USAGE,
 			       "no schema registry is configured: use --registry URL or set "
 			       "$" REGISTRY_VARIABLE);
-	if (http_stores_read(ssl_setting, &s, args->ca, args->cert, args->key, arena, &out->stores,
-			     err) < 0)
+	if (http_stores_read(ssl_setting, &s, args->ca, args->cert, args->key, arena, out, err) < 0)
 		return err_add(err, E_USAGE, "schema registry");
 	return 0;
 }

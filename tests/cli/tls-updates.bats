@@ -555,3 +555,50 @@ break_nodes()
 	delivers 3 next
 	[ "$(grep -c "keeping the previous TLS certificates" said)" = 1 ]
 }
+
+@test "tls: a running client reads a renewed certificate for the schema registry" {
+	# looks_up ID: a record with a new schema id causes a request.
+	looks_up()
+	{
+		printf '\0\0\0\0%b\2' "\\0$1" >record
+		"$KAVKA_BIN" producer t -b "127.0.0.1:$ADMIN_PORT" --file record
+		wait_for 60 grep -q "/ids/$1" requests
+	}
+
+	certificate registry /CN=registry IP:127.0.0.1
+	certificate next /CN=next DNS:a
+	cat server.crt next.crt >clients.crt
+	cp server.key client.key
+	cp server.crt client.crt
+	start
+	python3 -u -c '
+import http.server, json, pathlib, ssl
+class Registry(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        print(self.path, self.connection.getpeercert()["subject"][0][0][1])
+        body = json.dumps({"schema": json.dumps("int")}).encode()
+        self.send_response(200)
+        self.send_header("Content-Length", len(body))
+        self.end_headers()
+        self.wfile.write(body)
+tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile="clients.crt")
+tls.load_cert_chain("registry.pem")
+tls.verify_mode = ssl.CERT_REQUIRED
+server = http.server.HTTPServer(("127.0.0.1", 0), Registry)
+server.socket = tls.wrap_socket(server.socket, server_side=True)
+pathlib.Path("port").write_text(str(server.server_port))
+server.serve_forever()' >requests 3>&- &
+	NODES+=($!)
+	wait_for 60 test -s port
+	"$KAVKA_BIN" topics create t -p 1 --wait -b "127.0.0.1:$ADMIN_PORT"
+	"$KAVKA_BIN" consumer t -b "127.0.0.1:$ADMIN_PORT" --from-beginning --value-format avro \
+		--registry "https://127.0.0.1:$(<port)" --registry-ca registry.crt \
+		--registry-cert client.crt --registry-key client.key 3>&- &
+	NODES+=($!)
+	looks_up 1
+	mv next.key client.key
+	looks_up 2
+	mv next.crt client.crt
+	looks_up 3
+	[ "$(cut -d ' ' -f 2 requests | xargs)" = "server server next" ]
+}

@@ -83,7 +83,7 @@ int rest_session_open(struct rest_session *s, struct run *run, const struct conn
 	rc = session_find_url(s, &config);
 	if (rc == 0)
 		rc = http_stores_read(session_setting, s, args->ca, args->cert, args->key,
-				      &run->arena, &config.stores, &s->err);
+				      &run->arena, &config, &s->err);
 	return rc < 0 ? rc : http_session_new(&s->http, &config, &s->err);
 }
 
