@@ -1,6 +1,7 @@
 /* The Diagnose button: the findings of `kavka doctor` about a topic or group, on request. */
 import { openNotice } from "./dialog.js";
 import { el } from "./dom.js";
+import { lineOf } from "./server.js";
 import { shellLine, shellRun } from "./shell.js";
 
 /* A check may fail for each of thousands of partitions. */
@@ -9,7 +10,9 @@ const LEVELS = ["FAIL", "WARN", "INFO", "OK"];
 
 const rank = ({ status, cause }) => 2 * LEVELS.indexOf(status) + (cause ? 0 : 1);
 
-function findingNode({ status, subject, message, certainty, remedy, command }) {
+/* `doctor` gets the login through a pipe, so its commands end with only the address. `login` has
+ * the options that the page was started with. */
+function findingNode({ status, subject, message, certainty, remedy, command }, login) {
 	const advice = command ? remedy.slice(0, -command.length) : remedy;
 
 	return el(
@@ -20,11 +23,11 @@ function findingNode({ status, subject, message, certainty, remedy, command }) {
 			certainty ? `${message} (${certainty})` : message,
 		),
 		advice && el("small", advice),
-		command && shellLine(command).node,
+		command && shellLine(command.replace(/ --bootstrap-server \S+$/, "") + login).node,
 	);
 }
 
-function report(findings) {
+function report(findings, login) {
 	const passed = findings.filter(({ status }) => status === "OK").length;
 	const notable = findings
 		.filter(({ status, check }) => status !== "OK" || check === "group")
@@ -32,7 +35,7 @@ function report(findings) {
 	const omitted = notable.splice(FINDINGS_MAX).length;
 
 	return [
-		...notable.map(findingNode),
+		...notable.map((finding) => findingNode(finding, login)),
 		el("p", omitted > 0 && `${omitted} more findings are not shown. `, `${passed} checks passed.`),
 	];
 }
@@ -40,15 +43,18 @@ function report(findings) {
 async function diagnose(kind, name) {
 	const result = el("div.findings", { role: "status" }, el("p", "Diagnosing…"));
 	const closed = openNotice(`Diagnosis of ${name}`, result);
+	let login = "";
 
 	try {
+		login = (await lineOf({ command: "doctor", options: {} })).replace("kavka doctor", "");
+
 		const { output } = await shellRun({ command: "doctor", options: { [kind]: name } }, closed);
 
-		result.replaceChildren(...report(output));
+		result.replaceChildren(...report(output, login));
 	} catch (problem) {
 		/* A failed check is also an exit status. */
 		if (problem.output?.some(({ status }) => status === "FAIL"))
-			result.replaceChildren(...report(problem.output));
+			result.replaceChildren(...report(problem.output, login));
 		else result.replaceChildren(el("p.error", problem.message));
 	}
 }
