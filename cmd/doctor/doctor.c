@@ -165,13 +165,21 @@ static int doctor_security(struct doctor *d, struct err *err)
 	return d->use_tls ? client_tls_context(d->config, &d->tls, err) : 0;
 }
 
+const char *doctor_cluster_suffix(struct doctor *d)
+{
+	if (!d->is_one_screen || !*d->facts.cluster_options)
+		return "";
+	return arena_printf(&d->run->arena, " %s", d->facts.cluster_options);
+}
+
 const char *doctor_allow(struct doctor *d, const char *operation, const char *option,
 			 const char *name)
 {
 	return arena_printf(&d->run->arena,
 			    "an administrator can allow it: kavka acls --add --allow-principal "
-			    "User:%s --operation %s %s %s",
-			    rights_user(d->config, &d->run->arena), operation, option, name);
+			    "User:%s --operation %s %s %s%s",
+			    rights_user(d->config, &d->run->arena), operation, option, name,
+			    doctor_cluster_suffix(d));
 }
 
 static int doctor_client(struct doctor *d, struct err *err)

@@ -132,6 +132,8 @@ struct doctor_broker *doctor_broker(struct doctor *d, int32_t id);
 /* A remedy: the command that allows this user an operation. `option`: "--topic", "--group". */
 const char *doctor_allow(struct doctor *d, const char *operation, const char *option,
 			 const char *name);
+/* Selects this cluster in a check's remedy. Empty in a pipe, whose lines scripts may match. */
+const char *doctor_cluster_suffix(struct doctor *d);
 /* "1, 2, 3" in the run's arena. */
 const char *doctor_ids(struct doctor *d, const int32_t *ids, int32_t count);
 

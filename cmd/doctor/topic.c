@@ -17,9 +17,15 @@
 
 static const char *topic_remedy(struct doctor *d, int code, const char *name)
 {
+	struct finding f = {.arena = &d->run->arena};
+
 	switch (code) {
 	case KERR_UNKNOWN_TOPIC_OR_PARTITION:
-		return "create it: kavka topics --create --topic NAME";
+		if (!d->is_one_screen)
+			return "create it: kavka topics --create --topic NAME";
+		finding_command(&f, &d->facts, "topics create --topic=%s",
+				quote_word(&f, str_of(name)));
+		return arena_printf(f.arena, "check the name, or create it: %s", f.command);
 	case KERR_TOPIC_AUTHORIZATION_FAILED: return doctor_allow(d, "Describe", "--topic", name);
 	default: return "see the broker's log";
 	}
@@ -56,8 +62,8 @@ static void check_partition(struct doctor *d, const char *name,
 		finding(d, LEVEL_WARN, "topic", subject,
 			arena_printf(&d->run->arena,
 				     "kavka configs --alter --entity-type topics --entity-name %s "
-				     "--add-config min.insync.replicas=%d",
-				     name, factor),
+				     "--add-config min.insync.replicas=%d%s",
+				     name, factor, doctor_cluster_suffix(d)),
 			"min.insync.replicas is %" PRId64
 			", but it has %d replica%s: older brokers "
 			"refuse acks=all then",
@@ -72,16 +78,40 @@ static void check_partition(struct doctor *d, const char *name,
 			isr, replicas, min_isr);
 }
 
+/* What the topic holds and keeps, as far as it is known: the answer when no rule applies. */
+static void summarize_log(struct text_list *parts, const struct topic_facts *t)
+{
+	struct finding f = {.arena = parts->arena};
+	int64_t bytes = topic_facts_bytes(t), oldest = t->read_ms;
+
+	for (size_t i = 0; i < t->log_count; i++)
+		if (t->logs[i].first_timestamp >= 0)
+			oldest = MIN(oldest, t->logs[i].first_timestamp);
+	if (bytes >= 0)
+		text_list_add(parts, "%s", quote_size(&f, bytes));
+	if (oldest < t->read_ms)
+		text_list_add(parts, "oldest record %s old",
+			      quote_duration(&f, t->read_ms - oldest));
+	if (t->policy.deletes && t->policy.retention_ms >= 0)
+		text_list_add(parts, "retention %s", quote_duration(&f, t->policy.retention_ms));
+	if (t->policy.compacts)
+		text_list_add(parts, "compacted, so records without a key are refused");
+}
+
 /* Stands for the lines of check_partition() on one screen. */
 static void summarize_partitions(struct doctor *d, const char *name, const struct cluster_topic *t)
 {
+	struct text_list parts = text_list_of(&d->run->arena, "; ");
 	int32_t healthy = 0;
 
 	for (int32_t i = 0; i < t->partition_count; i++)
 		healthy += !partition_state_is_offline(&t->partitions[i].state) &&
 			   !partition_state_is_under_replicated(&t->partitions[i].state);
-	finding(d, healthy == t->partition_count ? LEVEL_OK : LEVEL_INFO, "state", name, NULL,
-		"%d of %d partitions with a leader and in sync", healthy, t->partition_count);
+	text_list_add(&parts, "%d of %d partitions with a leader and in sync", healthy,
+		      t->partition_count);
+	summarize_log(&parts, d->facts.topic);
+	finding(d, healthy == t->partition_count ? LEVEL_OK : LEVEL_INFO, "state", name, NULL, "%s",
+		parts.text);
 }
 
 static void check_sizes(struct doctor *d, const char *name,
@@ -354,8 +384,11 @@ void doctor_topic(struct doctor *d, const char *name)
 	check_future(d, name, topic->partitions_count);
 
 	bool may_read = check_access(d, name);
+	int64_t group_bytes = d->args->group ? INQUIRY_FETCH_BYTES / 2 : 0;
 
+	d->inquiry.fetch_bytes_left -= group_bytes;
 	d->facts.topic = topic_facts_read(&d->inquiry, r, may_read);
+	d->inquiry.fetch_bytes_left += group_bytes;
 	if (d->is_one_screen && known)
 		summarize_partitions(d, name, known);
 	if (d->args->probe)

@@ -79,8 +79,11 @@ static int inquiry_skip_remote(struct inquiry *q, struct peek *peek, struct err 
 	/* A broker without this lookup has no tiered storage (KIP-405). */
 	if (rc < 0)
 		return fact_status_of(err) == FACT_UNSUPPORTED ? 0 : rc;
-	for (size_t i = 0; i < peek->count; i++)
+	for (size_t i = 0; i < peek->count; i++) {
+		if (starts[i].error && starts[i].error != KERR_UNSUPPORTED_VERSION)
+			return admin_error(err, starts[i].error, STR_NULL, "listing offsets");
 		peek->targets[i].offset = MAX(peek->targets[i].offset, starts[i].offset);
+	}
 	return 0;
 }
 

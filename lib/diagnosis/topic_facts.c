@@ -1,5 +1,6 @@
 #include "diagnosis/topic_facts.h"
 
+#include "base/clock.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_configs.h"
 #include "client/admin/admin_log_dirs.h"
@@ -7,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* These leave about half of the inquiry's budget to a group. */
 #define SAMPLED_LOGS_MAX 6
 #define HEAD_BYTES (1 << 20)
 #define TAILS_BYTES (3 << 20)
@@ -75,8 +75,13 @@ static void topic_read_policy(struct inquiry *q, struct topic_facts *t)
 		.roll_ms = policy_number(a, r, "segment.ms"),
 		.segment_bytes = policy_number(a, r, "segment.bytes"),
 		.min_compaction_lag_ms = policy_number(a, r, "min.compaction.lag.ms"),
+		.max_compaction_lag_ms = max_lag_ms,
 		.min_dirty_ratio = strtod(policy_text(a, r, "min.cleanable.dirty.ratio"), NULL),
 	};
+	for (int32_t i = 0; i < r->configs_count; i++)
+		if (str_eq(r->configs[i].name, str_of("retention.ms")))
+			t->policy.has_own_retention =
+				r->configs[i].config_source == CONFIG_SOURCE_TOPIC;
 	if (t->policy.compacts && max_lag_ms > 0)
 		t->policy.roll_ms = MIN(t->policy.roll_ms, max_lag_ms);
 }
@@ -101,6 +106,18 @@ static void topic_read_sizes(struct inquiry *q, struct topic_facts *t, struct cl
 	}
 	for (struct log_facts *log = t->logs; log < t->logs + t->log_count; log++)
 		log->bytes = cluster_topic_partition(state->topics, log->partition)->bytes;
+}
+
+int64_t topic_facts_bytes(const struct topic_facts *t)
+{
+	int64_t bytes = 0;
+
+	for (size_t i = 0; i < t->log_count; i++) {
+		if (t->logs[i].bytes < 0 || t->logs[i].bytes > INT64_MAX - bytes)
+			return -1;
+		bytes += t->logs[i].bytes;
+	}
+	return t->log_count == (size_t)t->partition_count ? bytes : -1;
 }
 
 /* ---- Offsets and timestamps ------------------------------------------------------------------ */
@@ -218,14 +235,23 @@ static void log_read_producers(struct inquiry *q, struct str topic, struct log_f
 {
 	const struct describe_producers_response_partition_response *r =
 		inquiry_producers(q, topic, log->partition);
+	int64_t first_ms = INT64_MAX, last_ms = 0;
 
 	if (!r)
 		return;
 	log->producer_count = r->active_producers_count;
 	/* Sequence numbers restart with each epoch, so they count records only in the first. */
-	for (int32_t i = 0; i < r->active_producers_count; i++)
-		log->one_record_producer_count += r->active_producers[i].producer_epoch == 0 &&
-						  r->active_producers[i].last_sequence == 0;
+	for (int32_t i = 0; i < r->active_producers_count; i++) {
+		int64_t timestamp = MAX(r->active_producers[i].last_timestamp, (int64_t)0);
+
+		if (r->active_producers[i].producer_epoch != 0 ||
+		    r->active_producers[i].last_sequence != 0)
+			continue;
+		first_ms = MIN(first_ms, timestamp);
+		last_ms = MAX(last_ms, timestamp);
+		log->one_record_producer_count++;
+		log->one_record_span_ms = last_ms - first_ms;
+	}
 }
 
 /* ---- The sample of keys ---------------------------------------------------------------------- */
@@ -258,6 +284,8 @@ static void sample_visit(struct peek_target *target, const struct batch *b, cons
 	struct str key = {(const char *)r->key.data, r->key.len};
 
 	s->record_count++;
+	s->topic->recent_count += s->is_recent;
+	s->topic->unkeyed_count += s->is_recent && str_is_null(key);
 	s->bytes += (double)b->size_bytes / b->record_count;
 	if (key.len > 0 && key.len <= KEY_BYTES_MAX)
 		s->topic->keys[s->topic->key_count++] =
@@ -348,6 +376,7 @@ const struct topic_facts *topic_facts_read(struct inquiry *q,
 	topic_read_logs(q, t, state.topics);
 	if (t->policy.is_known && !t->policy.is_tiered)
 		topic_read_sizes(q, t, &state);
+	t->read_ms = clock_wall_ms();
 	if (may_read) {
 		topic_read_transactions(q, t);
 		for (size_t i = 0; i < MIN(t->log_count, (size_t)PRODUCER_LOGS_MAX); i++)

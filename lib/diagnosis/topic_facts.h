@@ -9,9 +9,10 @@ struct topic_policy {
 	bool is_known;
 	bool deletes, compacts, is_tiered;
 	int64_t retention_ms, retention_bytes; /* -1: unlimited */
+	bool has_own_retention;                /* retention.ms is set on the topic */
 	int64_t roll_ms; /* segment.ms, or with compaction a lower max.compaction.lag.ms */
 	int64_t segment_bytes;
-	int64_t min_compaction_lag_ms;
+	int64_t min_compaction_lag_ms, max_compaction_lag_ms;
 	double min_dirty_ratio;
 };
 
@@ -26,6 +27,7 @@ struct log_facts {
 	const struct open_txn *txn;
 	int64_t producer_count;
 	int64_t one_record_producer_count;
+	int64_t one_record_span_ms; /* from the first to the last of their records */
 };
 
 struct sampled_key {
@@ -38,6 +40,7 @@ struct sampled_key {
 struct topic_facts {
 	struct str name;
 	int32_t partition_count;
+	int64_t read_ms; /* a group may be observed for long between this and the diagnosis */
 	struct topic_policy policy;
 	struct log_facts *logs; /* of the partitions with known offsets, the longest first */
 	size_t log_count;
@@ -46,6 +49,7 @@ struct topic_facts {
 	 * Sorted by key, partition and offset. A record may occur twice. */
 	struct sampled_key *keys;
 	size_t key_count, sampled_log_count;
+	int64_t recent_count, unkeyed_count; /* of the records at those ends */
 	/* Estimates for the first log, if there are keys. */
 	double record_bytes;
 	int64_t closed_end_offset; /* with compaction: earlier records are in closed segments */
@@ -55,6 +59,9 @@ struct topic_facts {
  * sends no request that needs Read. */
 const struct topic_facts *topic_facts_read(struct inquiry *q,
 					   const struct metadata_response *metadata, bool may_read);
+
+/* The size before replication; -1 if that of a partition is unknown. */
+int64_t topic_facts_bytes(const struct topic_facts *t);
 
 int sampled_key_order(const void *left, const void *right);
 

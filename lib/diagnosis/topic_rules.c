@@ -28,8 +28,20 @@ const struct log_facts *topic_worst_log(const struct facts *facts, struct findin
 	return worst;
 }
 
-void topic_remedy_set(const struct facts *facts, struct finding *f, const char *arguments)
+void topic_remedy_set(const struct facts *facts, struct finding *f, const char *advice,
+		      const char *arguments)
 {
+	/* Brokers and registries keep their state in topics with such names. */
+	if (facts->topic->name.data[0] == '_')
+		return;
+	f->advice = advice;
 	finding_command(f, facts, "configs set --topic=%s %s", quote_word(f, facts->topic->name),
 			arguments);
+}
+
+const char *quote_duration_max(struct finding *f, int64_t ms)
+{
+	int64_t unit_ms = ms > DAY_MS ? DAY_MS : MINUTE_MS;
+
+	return quote_duration(f, (MIN(ms, INT64_MAX - unit_ms) + unit_ms - 1) / unit_ms * unit_ms);
 }

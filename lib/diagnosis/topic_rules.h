@@ -16,8 +16,11 @@ typedef int64_t log_score_fn(const struct facts *facts, const struct log_facts *
  * and adds it to the evidence. */
 const struct log_facts *topic_worst_log(const struct facts *facts, struct finding *f,
 					log_score_fn *score);
-/* Sets the command that changes a config of the topic: "segment.ms=1h". */
-void topic_remedy_set(const struct facts *facts, struct finding *f, const char *arguments);
+/* Advises to change a config of the topic, "segment.ms=1h", unless the topic is internal. */
+void topic_remedy_set(const struct facts *facts, struct finding *f, const char *advice,
+		      const char *arguments);
+/* quote_duration() for an upper bound, which must be rounded up. */
+const char *quote_duration_max(struct finding *f, int64_t ms);
 
 /* The age of the log's open transaction, unless it is one of a series of short ones. */
 log_score_fn log_transaction_age_ms;

@@ -2,8 +2,8 @@
  *
  * A value is removed once the cleaner has passed the record that supersedes it. The cleaner stops
  * at the last stable offset, at min.compaction.lag.ms and at the active segment, and starts only
- * above min.cleanable.dirty.ratio. The rules judge the earliest superseding record in the sample of
- * the longest log, so at most one of them applies.
+ * above min.cleanable.dirty.ratio or after max.compaction.lag.ms. The rules judge the earliest
+ * superseding record in the sample of the longest log, so at most one of them applies.
  * Source: LogCleanerManager.cleanableOffsets() and grabFilthiestCompactedLog(). */
 #include "diagnosis/topic_rules.h"
 
@@ -43,6 +43,9 @@ static enum obstacle obstacle_of(const struct facts *facts, const struct sampled
 		return OBSTACLE_LAG;
 	if (newer->offset >= t->closed_end_offset)
 		return OBSTACLE_ACTIVE_SEGMENT;
+	if (t->policy.max_compaction_lag_ms > 0 &&
+	    newer->timestamp < facts->now_ms - t->policy.max_compaction_lag_ms)
+		return OBSTACLE_NONE;
 	if (dirty_ratio(t, newer) <= t->policy.min_dirty_ratio)
 		return OBSTACLE_DIRTY_RATIO;
 	/* What these two hold back does not count as dirty. */
@@ -117,27 +120,35 @@ void rule_compaction_lag(const struct facts *facts, struct finding *f)
 		finding_state(f, SEVERITY_INFO, CAUSE_LIKELY, f->subject,
 			      "%s: too little of the log is older than min.compaction.lag.ms (%s)",
 			      seen, quote_duration(f, lag_ms));
-	finding_advise(f, "if no consumer needs every value");
-	topic_remedy_set(facts, f, "min.compaction.lag.ms=0 --dry-run");
+	topic_remedy_set(facts, f, "if no consumer needs every value",
+			 "min.compaction.lag.ms=0 --dry-run");
 	evidence_int(f, "minCompactionLagMs", lag_ms);
 }
 
 void rule_compaction_active_segment(const struct facts *facts, struct finding *f)
 {
 	const struct topic_policy *policy = &facts->topic->policy;
-	const char *seen = duplicate_behind(facts, f, OBSTACLE_ACTIVE_SEGMENT, NULL);
+	const struct sampled_key *newer = NULL;
+	const char *seen = duplicate_behind(facts, f, OBSTACLE_ACTIVE_SEGMENT, &newer);
 
 	if (!seen)
 		return;
+
+	/* The segment began with this record at the latest. */
+	int64_t age_ms =
+		newer->timestamp < 0 ? 0 : MAX(facts->now_ms - newer->timestamp, (int64_t)0);
+	int64_t left_ms = policy->roll_ms - age_ms;
+	const char *when = "the next write with a current timestamp does";
+
+	if (left_ms > 0)
+		when = arena_printf(f->arena, "that is due within %s, or at %s",
+				    quote_duration_max(f, left_ms),
+				    quote_size(f, policy->segment_bytes));
 	finding_state(f, SEVERITY_INFO, CAUSE_LIKELY, f->subject,
-		      "%s: the active segment is not compacted until a write rolls it, after %s or "
-		      "at %s",
-		      seen, quote_duration(f, policy->roll_ms),
-		      quote_size(f, policy->segment_bytes));
-	if (policy->roll_ms > HOUR_MS) {
-		finding_advise(f, "to compact sooner");
-		topic_remedy_set(facts, f, "segment.ms=1h");
-	}
+		      "%s: the active segment is not compacted until a write rolls it; %s", seen,
+		      when);
+	if (left_ms > HOUR_MS)
+		topic_remedy_set(facts, f, "to compact sooner", "segment.ms=1h");
 	evidence_int(f, "segmentMs", policy->roll_ms);
 	evidence_int(f, "segmentBytes", policy->segment_bytes);
 }
@@ -154,8 +165,7 @@ void rule_compaction_dirty_ratio(const struct facts *facts, struct finding *f)
 		"%s, in closed segments: the cleaner waits until the uncompacted share of the "
 		"log exceeds min.cleanable.dirty.ratio (%g)",
 		seen, ratio);
-	finding_advise(f, "to compact sooner, with more disk I/O");
-	topic_remedy_set(facts, f,
+	topic_remedy_set(facts, f, "to compact sooner, with more disk I/O",
 			 arena_printf(f->arena, "min.cleanable.dirty.ratio=%g", ratio / 5));
 	evidence_real(f, "minCleanableDirtyRatio", ratio);
 }
@@ -172,7 +182,7 @@ void rule_compaction_pending(const struct facts *facts, struct finding *f)
 	double ratio = dirty_ratio(facts->topic, newer);
 
 	finding_state(f, SEVERITY_INFO, CAUSE_LIKELY, f->subject,
-		      "%s: about %.0f%% of the log is uncompacted, so the cleaner is due", seen,
+		      "%s: about %.0f%% of the log is uncompacted, and the cleaner is due", seen,
 		      100 * ratio);
 	finding_advise(f,
 		       "if this outlasts the next write, see the leader's log for cleaner errors");

@@ -12,6 +12,8 @@
 
 #define ONE_RECORD_PRODUCERS_MIN 100
 #define ONE_RECORD_PRODUCERS_PERCENT 90
+/* A scheduled job starts at most once a minute. */
+#define ONE_RECORD_INTERVAL_MS (MINUTE_MS / 2)
 
 /* A partitioner is in use if the odds against its matches being chance are this high. */
 #define PARTITIONER_ODDS_MIN 1000
@@ -22,7 +24,9 @@
 
 static int64_t since_ms(const struct facts *facts, int64_t timestamp)
 {
-	return timestamp < 0 || timestamp > facts->now_ms ? 0 : facts->now_ms - timestamp;
+	int64_t read_ms = facts->topic->read_ms;
+
+	return timestamp < 0 || timestamp > read_ms ? 0 : read_ms - timestamp;
 }
 
 int64_t log_transaction_age_ms(const struct facts *facts, const struct log_facts *log)
@@ -37,13 +41,15 @@ int64_t log_transaction_age_ms(const struct facts *facts, const struct log_facts
 	return age_ms > TRANSACTION_SHORT_MS ? age_ms : 0;
 }
 
-/* A long transaction keeps writing, and a backfill has old timestamps in short transactions. */
+/* Silence counts only while other producers write: a job with long checkpoints may have no input.
+ * A backfill has old timestamps in short transactions. */
 static bool transaction_is_abandoned(const struct facts *facts, const struct log_facts *log)
 {
-	int64_t silent_ms = since_ms(facts, log->txn->last_timestamp);
+	int64_t silent_ms =
+		since_ms(facts, log->txn->last_timestamp) - since_ms(facts, log->max_timestamp);
 
 	if (log->txn->start_ms < 0)
-		return silent_ms - since_ms(facts, log->max_timestamp) > TRANSACTION_TIMEOUT_MAX_MS;
+		return silent_ms > TRANSACTION_TIMEOUT_MAX_MS;
 	return MIN(silent_ms, since_ms(facts, log->txn->start_ms)) > TRANSACTION_LONG_MS;
 }
 
@@ -104,7 +110,11 @@ void rule_producer_per_record(const struct facts *facts, struct finding *f)
 
 	if (!log)
 		return;
-	finding_state(f, SEVERITY_WARN, CAUSE_LIKELY, f->subject,
+
+	bool is_frequent =
+		log->one_record_span_ms / log->one_record_producer_count < ONE_RECORD_INTERVAL_MS;
+
+	finding_state(f, is_frequent ? SEVERITY_WARN : SEVERITY_INFO, CAUSE_LIKELY, f->subject,
 		      "%s of %s producer ids wrote a single record: an application creates a "
 		      "producer for each record, and brokers keep every id in memory",
 		      quote_count(f, log->one_record_producer_count),
@@ -120,14 +130,11 @@ void rule_producer_per_record(const struct facts *facts, struct finding *f)
 static const struct partitioner {
 	enum key_partitioner id;
 	const char *name;
-	const char *advice; /* makes it agree with those before it */
+	const char *librdkafka_name;
 } partitioners[] = {
-	{KEY_PARTITIONER_JAVA, "murmur2 (Java)", NULL},
-	{KEY_PARTITIONER_SARAMA, "FNV-1a (Sarama)",
-	 "give the Sarama producers a murmur2 partitioner"},
-	{KEY_PARTITIONER_LIBRDKAFKA, "CRC-32 (librdkafka)",
-	 "give the librdkafka producers the other hash: partitioner=murmur2_random or "
-	 "fnv1a_random"},
+	{KEY_PARTITIONER_JAVA, "murmur2 (Java)", "murmur2_random"},
+	{KEY_PARTITIONER_SARAMA, "FNV-1a (Sarama)", "fnv1a_random"},
+	{KEY_PARTITIONER_LIBRDKAFKA, "CRC-32 (librdkafka)", "consistent_random"},
 };
 
 /* The distinct keys of each partition, by which of two partitioners would have put them there. */
@@ -200,7 +207,11 @@ static void judge_partitioners(const struct topic_facts *t, const struct partiti
 		      "only %s, %s",
 		      quote_count(f, p.only_first), first->name, quote_count(f, p.only_second),
 		      second->name, effect);
-	finding_advise(f, "%s", second->advice);
+	if (second->id == KEY_PARTITIONER_LIBRDKAFKA)
+		finding_advise(f, "set partitioner=%s in the librdkafka producers",
+			       first->librdkafka_name);
+	else
+		finding_advise(f, "give the Sarama producers a murmur2 partitioner");
 	evidence_text(f, "topic", t->name);
 	evidence_text(f, "partitioner", str_of(first->name));
 	evidence_int(f, "keys", p.only_first);
@@ -213,4 +224,55 @@ void rule_mixed_partitioners(const struct facts *facts, struct finding *f)
 	for (size_t a = 0; a < ARRAY_LEN(partitioners); a++)
 		for (size_t b = a + 1; b < ARRAY_LEN(partitioners) && !f->message; b++)
 			judge_partitioners(facts->topic, &partitioners[a], &partitioners[b], f);
+}
+
+/* ---- Other causes of disorder ---------------------------------------------------------------- */
+
+void rule_split_keys(const struct facts *facts, struct finding *f)
+{
+	const struct topic_facts *t = facts->topic;
+	const struct sampled_key *split = NULL;
+	struct finding mixed = {.arena = f->arena};
+	int64_t count = 0;
+
+	for (size_t i = 1; i < t->key_count; i++) {
+		const struct sampled_key *k = &t->keys[i];
+
+		if (k->partition == k[-1].partition || !str_eq(k->key, k[-1].key))
+			continue;
+		count += !split || !str_eq(k->key, split->key);
+		split = k;
+	}
+	rule_mixed_partitioners(facts, &mixed);
+	if (!split || mixed.message)
+		return;
+	finding_state(f, SEVERITY_INFO, CAUSE_PROVEN, quote_name(f, t->name),
+		      "a sample has %s key%s in several partitions, such as %s in %d and %d: "
+		      "records are ordered%s only within a partition",
+		      quote_count(f, count), count == 1 ? "" : "s", quote_key(f, split->key),
+		      split[-1].partition, split->partition,
+		      t->policy.compacts ? " and compacted" : "");
+	finding_advise(f, "unless partitions were added, check how the producers choose one");
+	evidence_text(f, "topic", t->name);
+	evidence_int(f, "splitKeys", count);
+	evidence_text(f, "key", split->key);
+	evidence_int(f, "partition", split[-1].partition);
+	evidence_int(f, "otherPartition", split->partition);
+}
+
+void rule_unkeyed_records(const struct facts *facts, struct finding *f)
+{
+	const struct topic_facts *t = facts->topic;
+
+	if (t->sampled_log_count < 2 || 2 * t->unkeyed_count <= t->recent_count)
+		return;
+	finding_state(f, SEVERITY_INFO, CAUSE_PROVEN, quote_name(f, t->name),
+		      "%s of %s recent records have no key, and consumers get them in order only "
+		      "within each of the %d partitions",
+		      quote_count(f, t->unkeyed_count), quote_count(f, t->recent_count),
+		      t->partition_count);
+	finding_advise(f, "if order matters, give related records the same key");
+	evidence_text(f, "topic", t->name);
+	evidence_int(f, "sampledRecords", t->recent_count);
+	evidence_int(f, "unkeyedRecords", t->unkeyed_count);
 }

@@ -14,6 +14,8 @@
 #define FUTURE_MS HOUR_MS
 /* With the default segment.ms, records outlive a retention of a day eightfold. */
 #define OVERSHOOT_FACTOR 10
+/* The lowest valid segment.bytes since Kafka 4.0. */
+#define SEGMENT_BYTES_MIN (INT64_C(1) << 20)
 /* September 2001. */
 #define PLAUSIBLE_SECONDS_MIN 1000000000
 
@@ -53,6 +55,25 @@ static int64_t log_future_ms(const struct facts *facts, const struct log_facts *
 							      : 0;
 }
 
+/* A purge would lose the records, and still leave the segment if it is the active one. Retention by
+ * size ignores timestamps, and with this limit deletes nothing until a log grows. */
+static void advise_size_limit(const struct facts *facts, struct finding *f)
+{
+	const struct topic_facts *t = facts->topic;
+	int64_t bytes = t->policy.segment_bytes;
+
+	finding_advise(f, "correct the producer's timestamps; retention.bytes can delete that "
+			  "segment once it has rolled");
+	if (t->policy.retention_bytes >= 0 || topic_facts_bytes(t) < 0)
+		return;
+	for (size_t i = 0; i < t->log_count; i++)
+		bytes = MAX(bytes, t->logs[i].bytes);
+	topic_remedy_set(facts, f,
+			 "correct the producer's timestamps, and limit each partition's size until "
+			 "that has deleted the segment",
+			 arena_printf(f->arena, "retention.bytes=%" PRId64 " --dry-run", bytes));
+}
+
 void rule_future_timestamp(const struct facts *facts, struct finding *f)
 {
 	const struct topic_policy *policy = &facts->topic->policy;
@@ -69,21 +90,23 @@ void rule_future_timestamp(const struct facts *facts, struct finding *f)
 		      "deletes neither its segment nor a later one for %s",
 		      log->max_timestamp_offset, quote_duration(f, ahead_ms),
 		      quote_duration(f, saturated_sum(ahead_ms, policy->retention_ms)));
-	finding_advise(f, "correct the producer's clock, and purge past that segment; to preview "
-			  "purging all of the partition's records");
-	finding_command(f, facts, "topics purge --topic=%s:%d --before %" PRId64 " --dry-run",
-			quote_word(f, facts->topic->name), log->partition, log->end_offset);
+	advise_size_limit(facts, f);
 	evidence_int(f, "offset", log->max_timestamp_offset);
 	evidence_int(f, "timestamp", log->max_timestamp);
 	evidence_int(f, "retentionMs", policy->retention_ms);
 }
 
-/* The latest that the first segment can expire, from now. */
+/* The latest that the first segment can expire, from now. If it has outlived segment.ms, that was
+ * lowered later: the segment then ends with the newest record at the latest. */
 static int64_t log_expiry_ms(const struct facts *facts, const struct log_facts *log)
 {
 	const struct topic_policy *policy = &facts->topic->policy;
+	int64_t left_ms =
+		saturated_sum(policy->roll_ms, policy->retention_ms) - log_age_ms(facts, log);
 
-	return saturated_sum(policy->roll_ms, policy->retention_ms) - log_age_ms(facts, log);
+	return left_ms > 0
+		       ? left_ms
+		       : saturated_sum(policy->retention_ms, log->max_timestamp - facts->now_ms);
 }
 
 /* The age of an expired first record that may share its segment with unexpired ones. */
@@ -94,8 +117,7 @@ static int64_t log_held_age_ms(const struct facts *facts, const struct log_facts
 	if (!policy_expires(policy) || log->max_timestamp < 0 || log_future_ms(facts, log) > 0)
 		return 0;
 	if (log_age_ms(facts, log) - RETENTION_CHECK_MS <= policy->retention_ms ||
-	    timestamp_age_ms(facts, log->max_timestamp) > policy->retention_ms ||
-	    log_expiry_ms(facts, log) <= 0)
+	    timestamp_age_ms(facts, log->max_timestamp) > policy->retention_ms)
 		return 0;
 	return log_age_ms(facts, log);
 }
@@ -110,7 +132,8 @@ void rule_retention_active_segment(const struct facts *facts, struct finding *f)
 
 	int64_t age_ms = log_age_ms(facts, log);
 	int64_t better_roll_ms = MAX(policy->retention_ms, HOUR_MS);
-	bool is_excessive = age_ms > DAY_MS && age_ms / OVERSHOOT_FACTOR > policy->retention_ms;
+	bool is_excessive = age_ms - policy->retention_ms < policy->roll_ms && age_ms > DAY_MS &&
+			    age_ms / OVERSHOOT_FACTOR > policy->retention_ms;
 	bool is_active = log->bytes >= 0 && log->bytes <= policy->segment_bytes &&
 			 log->max_timestamp - log->first_timestamp <= policy->roll_ms;
 
@@ -120,12 +143,10 @@ void rule_retention_active_segment(const struct facts *facts, struct finding *f)
 		"segment with newer ones; with segment.ms at %s, it remains for up to %s more",
 		quote_duration(f, age_ms), quote_duration(f, policy->retention_ms),
 		is_active ? "the active" : "a", quote_duration(f, policy->roll_ms),
-		quote_duration(f, log_expiry_ms(facts, log)));
-	if (better_roll_ms < policy->roll_ms) {
-		finding_advise(f, "only whole segments expire, so roll them sooner");
-		topic_remedy_set(facts, f,
+		quote_duration_max(f, log_expiry_ms(facts, log)));
+	if (better_roll_ms < policy->roll_ms)
+		topic_remedy_set(facts, f, "only whole segments expire, so roll them sooner",
 				 arena_printf(f->arena, "segment.ms=%" PRId64, better_roll_ms));
-	}
 	evidence_int(f, "oldestAgeMs", age_ms);
 	evidence_int(f, "retentionMs", policy->retention_ms);
 	evidence_int(f, "segmentMs", policy->roll_ms);
@@ -136,10 +157,9 @@ void rule_retention_bytes_per_partition(const struct facts *facts, struct findin
 {
 	const struct topic_facts *t = facts->topic;
 	const struct topic_policy *policy = &t->policy;
-	int64_t bytes = 0;
+	int64_t bytes = topic_facts_bytes(t);
+	int64_t better_segment_bytes = MAX(policy->retention_bytes, SEGMENT_BYTES_MIN);
 
-	for (size_t i = 0; i < t->log_count; i++)
-		bytes = saturated_sum(bytes, MAX(t->logs[i].bytes, (int64_t)0));
 	if (!policy->deletes || policy->retention_bytes < 0 || bytes <= policy->retention_bytes)
 		return;
 	finding_state(f, SEVERITY_INFO, CAUSE_PROVEN, quote_name(f, t->name),
@@ -147,12 +167,15 @@ void rule_retention_bytes_per_partition(const struct facts *facts, struct findin
 		      "retention.bytes (%s) plus up to segment.bytes (%s)",
 		      quote_size(f, bytes), t->partition_count, t->partition_count == 1 ? "" : "s",
 		      quote_size(f, policy->retention_bytes), quote_size(f, policy->segment_bytes));
-	if (t->partition_count > 1) {
-		finding_advise(f, "if the limit was meant for the whole topic");
-		topic_remedy_set(facts, f,
+	if (bytes / t->partition_count > policy->retention_bytes &&
+	    policy->segment_bytes > better_segment_bytes)
+		topic_remedy_set(
+			facts, f, "only whole segments are deleted, so make them smaller",
+			arena_printf(f->arena, "segment.bytes=%" PRId64, better_segment_bytes));
+	else if (t->partition_count > 1)
+		topic_remedy_set(facts, f, "if the limit was meant for the whole topic",
 				 arena_printf(f->arena, "retention.bytes=%" PRId64 " --dry-run",
 					      policy->retention_bytes / t->partition_count));
-	}
 	evidence_text(f, "topic", t->name);
 	evidence_int(f, "bytes", bytes);
 	evidence_int(f, "partitionCount", t->partition_count);
@@ -181,11 +204,10 @@ void rule_no_delete_policy(const struct facts *facts, struct finding *f)
 		      quote_duration(f, t->policy.retention_ms));
 	evidence_int(f, "oldestAgeMs", log_age_ms(facts, log));
 	evidence_int(f, "retentionMs", t->policy.retention_ms);
-	/* Brokers and registries keep their state in topics with such names. */
-	if (t->name.data[0] == '_')
+	/* An inherited retention is no sign that anybody wants these records to expire. */
+	if (!t->policy.has_own_retention)
 		return;
-	finding_advise(f, "only if no reader needs the last value of an old key");
-	topic_remedy_set(facts, f,
+	topic_remedy_set(facts, f, "only if no reader needs the last value of an old key",
 			 t->policy.compacts ? "cleanup.policy=compact,delete --dry-run"
 					    : "cleanup.policy=delete --dry-run");
 }
@@ -228,8 +250,8 @@ void rule_timestamps_in_seconds(const struct facts *facts, struct finding *f)
 		      ", as January 1970%s",
 		      log->max_timestamp,
 		      expires ? ", so retention deletes the records at its next check" : "");
-	finding_advise(f, "send milliseconds, or let the broker set the timestamps");
-	topic_remedy_set(facts, f, "message.timestamp.type=LogAppendTime");
+	topic_remedy_set(facts, f, "send milliseconds, or let the broker set the timestamps",
+			 "message.timestamp.type=LogAppendTime");
 	evidence_int(f, "offset", log->max_timestamp_offset);
 	evidence_int(f, "timestamp", log->max_timestamp);
 }
@@ -255,8 +277,8 @@ void rule_expired_timestamps(const struct facts *facts, struct finding *f)
 		      "the next retention check deletes all records, however recently written",
 		      quote_duration(f, log_expired_age_ms(facts, log)),
 		      quote_duration(f, policy->retention_ms));
-	finding_advise(f, "if they are a backfill, suspend the retention");
-	topic_remedy_set(facts, f, "retention.ms=-1");
+	topic_remedy_set(facts, f, "if they are a backfill, suspend the retention",
+			 "retention.ms=-1");
 	evidence_int(f, "timestamp", log->max_timestamp);
 	evidence_int(f, "retentionMs", policy->retention_ms);
 }
@@ -307,7 +329,9 @@ void rule_emptied(const struct facts *facts, struct finding *f)
 		      "no record is left of %s: unless they were purged, their timestamps were "
 		      "older than retention.ms (%s)",
 		      quote_count(f, removed), quote_duration(f, t->policy.retention_ms));
-	finding_advise(f, "if they were written more recently, diagnose again just after a write");
+	finding_advise(f,
+		       "if they were written more recently, the producer sets old timestamps, such "
+		       "as seconds instead of milliseconds: diagnose again just after a write");
 	evidence_text(f, "topic", t->name);
 	evidence_int(f, "removedRecords", removed);
 	evidence_int(f, "retentionMs", t->policy.retention_ms);

@@ -244,6 +244,7 @@ is_seen_advancing()
 	run cat screen
 	[[ "${lines[0]}" == "WARN  $T-7: the oldest record is 3d old"* && "$output" != *private* ]]
 	out_has "40 of 40 partitions"
+	[[ $(tr -s '\n ' ' ' <screen) == *"oldest record 3d old; retention 1h00m"* ]]
 	[ "${#lines[@]}" -lt 24 ]
 	[ "$(wc -L <screen)" -le 80 ]
 	doctor "$BROKER" -t "$T" --json | jq -es 'map(select(.cause == "retention-active-segment"))[0] |

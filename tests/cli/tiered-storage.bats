@@ -500,6 +500,18 @@ has_no_objects()
 	[[ $output == *"invalid bucket name"* && $output != *hunter2* ]]
 }
 
+@test "tiered storage: doctor samples only local records" {
+	create
+	put_remote 1 50
+	alter local.retention.ms=-2
+	wait_for 60 has_config local.retention.ms=-2
+	k topics alter "$T" --partitions 2 --wait
+	printf '{"partition":%s,"value":"local"}\n' 0 0 1 | k producer "$T" --input json
+	run k doctor -t "$T" --timeout 20000
+	out_has "3 of 3 recent records"
+	out_has "does not read remote storage"
+}
+
 @test "tiered storage: a broker whose directory is not mounted uploads and deletes nothing" {
 	create local.retention.ms=-2 segment.bytes=1048576
 	seq -f '%01000.0f' 1 1500 >records

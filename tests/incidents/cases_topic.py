@@ -2,7 +2,7 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import wait_for
+from harness import APACHE_TOOLS, run, wait_for
 from stage import DAY_MS, HOUR_MS, MINUTE_MS, ago
 from table import OF_TOPIC, TOPIC, healthy, incident
 
@@ -90,7 +90,18 @@ def topic_open_transaction(s):
 def topic_mixed_partitioners(s):
     s.create(12)
     s.write(200, key=accounts(200))
-    s.write(200, s.producer(partitioner="murmur2_random"), key=accounts(200))
+    if s.options.client == "java":
+        run(APACHE_TOOLS / "kafka-console-producer", "--bootstrap-server", s.address,
+            "--topic", TOPIC, "--property", "parse.key=true",
+            stdin="".join(f"account-{i}\tok\n" for i in range(200)))
+    else:
+        s.write(200, s.producer(partitioner="murmur2_random"), key=accounts(200))
+
+
+@incident(OF_TOPIC, "unkeyed-records", "5 of 5", is_info=True)
+def topic_unkeyed_records(s):
+    s.create(3)
+    s.write(5)
 
 
 @healthy(OF_TOPIC)

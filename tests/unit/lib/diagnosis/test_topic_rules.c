@@ -31,6 +31,7 @@ static int set_up(void **state UNUSED)
 	topic = (struct topic_facts){
 		.name = str_of("orders"),
 		.partition_count = 2,
+		.read_ms = NOW,
 		.policy = {.is_known = true,
 			   .deletes = true,
 			   .retention_ms = 7 * DAY_MS,
@@ -101,9 +102,12 @@ static void a_segment_outlives_the_retention(void **state UNUSED)
 	topic.policy.retention_ms = HOUR_MS;
 	assert_causes("retention-active-segment!");
 	assert_string_equal(findings->subject, "orders-1");
-	assert_has(findings->message, "up to 4d");
+	assert_has(findings->message, "up to 5d");
 	assert_string_equal(findings->command,
 			    "kavka configs set --topic=orders segment.ms=3600000 -b k:1");
+	topic.policy.roll_ms = HOUR_MS; /* after the remedy */
+	assert_causes("retention-active-segment");
+	assert_has(findings->message, "up to 1h00m");
 	topic.policy.roll_ms = INT64_MAX;
 	assert_causes("retention-active-segment!");
 }
@@ -117,7 +121,13 @@ static void a_future_timestamp_is_not_a_skewed_clock(void **state UNUSED)
 	logs[1].max_timestamp = INT64_MAX;
 	logs[1].first_timestamp = NOW - 9 * DAY_MS;
 	assert_causes("future-timestamp!");
-	assert_has(findings->command, "orders:1 --before 1024 --dry-run");
+	assert_has(findings->command, "retention.bytes=1073741824 --dry-run");
+	logs[0].bytes = 2048 * MB;
+	assert_causes("future-timestamp!");
+	assert_has(findings->command, "retention.bytes=2147483648 --dry-run");
+	logs[0].bytes = -1;
+	assert_causes("future-timestamp!");
+	assert_null(findings->command);
 }
 
 static void configured_limits_are_explained(void **state UNUSED)
@@ -126,13 +136,23 @@ static void configured_limits_are_explained(void **state UNUSED)
 	assert_causes("");
 	topic.policy.retention_bytes = MB;
 	assert_causes("retention-bytes-per-partition");
+	assert_has(findings->command, "retention.bytes=524288 --dry-run");
+	logs[0].bytes = 9 * MB;
+	assert_causes("retention-bytes-per-partition");
+	assert_has(findings->command, "segment.bytes=1048576");
 	logs[0].start_offset = 1;
 	assert_causes("retention-bytes-per-partition retention-bytes-reached");
 	topic.policy.deletes = false;
 	assert_causes("");
 	logs[0].first_timestamp = NOW - 9 * DAY_MS;
 	assert_causes("no-delete-policy");
+	assert_null(findings->command);
+	topic.policy.has_own_retention = true;
+	assert_causes("no-delete-policy");
 	assert_has(findings->command, "--dry-run");
+	topic.name = str_of("_schemas");
+	assert_causes("no-delete-policy");
+	assert_null(findings->command);
 	topic.policy.deletes = true;
 	topic.policy.retention_ms = topic.policy.retention_bytes = -1;
 	assert_causes("unlimited-retention");
@@ -164,13 +184,21 @@ static void a_duplicate_has_one_cause(void **state UNUSED)
 	add_key("a\033", 0, 1);
 	add_key("a\033", 0, 1);
 	add_key("a\033", 1, 2);
-	assert_causes("compaction-not-started");
+	assert_causes("compaction-not-started split-keys");
+	topic.key_count--;
 	topic.closed_end_offset = 500;
 	assert_causes("");
 	add_key("a\033", 0, 800);
 	assert_causes("compaction-active-segment");
 	assert_has(findings->message, "'a\\x1b' at offsets 1 and 800");
+	assert_has(findings->message, "due within 7d");
+	topic.policy.roll_ms = MINUTE_MS;
+	assert_causes("compaction-active-segment");
+	assert_has(findings->message, "the next write");
 	topic.closed_end_offset = 1000;
+	topic.policy.max_compaction_lag_ms = MINUTE_MS;
+	assert_causes("compaction-pending");
+	topic.policy.max_compaction_lag_ms = INT64_MAX;
 	assert_causes("compaction-dirty-ratio");
 	topic.policy.min_dirty_ratio = 0.1;
 	assert_causes("compaction-pending");
@@ -197,6 +225,10 @@ static void only_an_abandoned_transaction_warns(void **state UNUSED)
 	assert_has(findings->command, "'a b'");
 	txn.last_timestamp = NOW; /* a long checkpoint interval */
 	assert_causes("transaction-blocks-log");
+	txn.last_timestamp = logs[0].max_timestamp = txn.start_ms; /* and no more input */
+	assert_causes("transaction-blocks-log");
+	topic.read_ms = txn.start_ms + 100; /* before --observe */
+	assert_causes("");
 }
 
 static void a_producer_per_record_is_not_a_fleet(void **state UNUSED)
@@ -208,6 +240,19 @@ static void a_producer_per_record_is_not_a_fleet(void **state UNUSED)
 	assert_causes("");
 	logs[0].one_record_producer_count = 990;
 	assert_causes("producer-per-record!");
+	logs[0].one_record_span_ms = 990 * MINUTE_MS; /* a cron job */
+	assert_causes("producer-per-record");
+}
+
+static void unkeyed_records_are_ordered_in_one_partition(void **state UNUSED)
+{
+	topic.recent_count = 100;
+	topic.unkeyed_count = 1;
+	assert_causes("");
+	topic.unkeyed_count = 100;
+	assert_causes("unkeyed-records");
+	topic.sampled_log_count = 1;
+	assert_causes("");
 }
 
 /* A Java producer's keys, and those of another, which saw this many partitions. */
@@ -230,10 +275,11 @@ static void two_partitioners_are_not_added_partitions(void **state UNUSED)
 		topic.partition_count = count;
 		for (int32_t earlier = 1; earlier <= count; earlier++) {
 			place_keys(KEY_PARTITIONER_JAVA, earlier, 0);
-			assert_causes("");
+			assert_causes(earlier < count ? "split-keys" : "");
 		}
 		place_keys(KEY_PARTITIONER_LIBRDKAFKA, count, 0);
 		assert_causes("mixed-partitioners!");
+		assert_has(findings->advice, "=murmur2_random in");
 		place_keys(KEY_PARTITIONER_SARAMA, count, 100);
 		assert_causes("mixed-partitioners");
 	}
@@ -253,6 +299,7 @@ int main(void)
 		TOPIC_TEST(a_duplicate_has_one_cause),
 		TOPIC_TEST(only_an_abandoned_transaction_warns),
 		TOPIC_TEST(a_producer_per_record_is_not_a_fleet),
+		TOPIC_TEST(unkeyed_records_are_ordered_in_one_partition),
 		TOPIC_TEST(two_partitioners_are_not_added_partitions),
 	};
 
