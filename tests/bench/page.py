@@ -33,27 +33,20 @@ def steady_rows(label: str, detail: str) -> list[Row]:
             for rate in (1000, 10000)]
 
 
-START = Row("start to ready, empty directory", "start", "start to ready")
 MEMORY = Row("resident memory, idle", "start", "resident memory")
 COMMAND = Row("`topics --list`, exec to exit", "cli", "topics --list")
-PRODUCE = Row("produce, 100 partitions", "keyed_100", "records produced")
-CONSUME = Row("consume, 100 partitions", "keyed_100", "records consumed")
-PRODUCE_TLS = Row("produce over TLS", "tls", "records produced")
-PRODUCE_LZ4 = Row("produce with lz4 (limited by the client)", "lz4", "records produced")
+ONE_TEST = Row("a test with its own broker, from start to cleanup", "one_test", "start, topic")
+LIBRDKAFKA = [Row("librdkafka: produce records of 100 B", "librdkafka", "records produced"),
+              Row("librdkafka: consume them", "librdkafka", "records consumed")]
 SHARE = Row("consume in a share group", "share", "records consumed in a share group")
 REPLICATED = Row("three replicas, `acks=all`, produce and consume", "replicated",
                  "records produced and consumed")
-TRANSACTION = Row("back-to-back transactions of one record", "transactions",
-                  "in a transaction of its own")
 
 TABLES = {
-    "headline": [
-        START, MEMORY, COMMAND, PRODUCE, PRODUCE_TLS, PRODUCE_LZ4, CONSUME, SHARE, REPLICATED,
-        TRANSACTION,
-    ],
+    "headline": [MEMORY, COMMAND, ONE_TEST, *LIBRDKAFKA],
     "start": [
-        START, MEMORY, COMMAND,
-        Row("a test with its own broker, from start to cleanup", "one_test", "start, topic"),
+        Row("start to ready, empty directory", "start", "start to ready"),
+        MEMORY, COMMAND, ONE_TEST,
         Row("create 10,000 partitions", "slope", "10000 partitions"),
         Row("restart with them", "slope", "10000 partitions", "later start, to ready"),
         Row("resident memory with them", "slope", "10000 partitions", "memory, idle"),
@@ -62,16 +55,15 @@ TABLES = {
     ],
     "throughput": [
         Row("produce, 1 partition", "keyed_1", "records produced"),
-        PRODUCE,
+        Row("produce, 100 partitions", "keyed_100", "records produced"),
         Row("produce, 1,000 partitions", "keyed_1000", "records produced"),
-        PRODUCE_TLS, PRODUCE_LZ4,
+        Row("produce over TLS", "tls", "records produced"),
+        Row("produce with lz4 (limited by the client)", "lz4", "records produced"),
         Row("consume, 1 partition", "keyed_1", "records consumed"),
-        CONSUME,
+        Row("consume, 100 partitions", "keyed_100", "records consumed"),
         Row("consume over TLS", "tls", "records consumed"),
         Row("consume, 16 partitions, cold cache", "catch_up", "records consumed"),
-        SHARE, REPLICATED,
-        Row("librdkafka: produce records of 100 B", "librdkafka", "records produced"),
-        Row("librdkafka: consume them", "librdkafka", "records consumed"),
+        SHARE, REPLICATED, *LIBRDKAFKA,
     ],
     "cpu": [
         Row("produce, 100 partitions", "keyed_100", "records produced", BROKER_CPU),
@@ -100,7 +92,8 @@ TABLES = {
         Row("three replicas under the same heavy load, p99", "replicated",
             "at half of the lower maximum", "ack p99"),
         Row("acknowledgement beside a cold reader, p99", "catch_up", "producer's ack p99"),
-        TRANSACTION,
+        Row("back-to-back transactions of one record", "transactions",
+            "in a transaction of its own"),
         Row("`kill -9` of the leader to the next acknowledgement", "failover",
             "kavka's client, loss of a broker"),
         Row("the same with librdkafka", "failover", "librdkafka, loss of a broker"),

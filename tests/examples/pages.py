@@ -2,7 +2,8 @@
 
 The prompt selects the machine: `$` is the reader's own, and `kafka1#` or `kafka{2,3}#` is root on
 nodes that have the package installed (see `machines`). Variables persist between commands. `sh`
-blocks are not run: they build and install, which .ci/run and tests/packaging cover.
+blocks are not run: they build and install, which .ci/run and tests/packaging cover. `text`
+blocks show a terminal; those of TERMINAL_PAGES run on a pseudo-terminal, in order with the others.
 
 A command must succeed unless the page shows an error message for it, and must print what the page
 shows. Text lines may come in any order and among others; ids, times, long numbers and replica
@@ -12,6 +13,7 @@ than a script types, so a query or a failed command is repeated until the deadli
 
 import json
 import re
+import shlex
 import time
 from dataclasses import dataclass
 from functools import partial
@@ -25,7 +27,9 @@ QUERY = re.compile(r"\b(describe|list|ps|top|curl|log-dirs|verify)\b|--exit")
 ERROR = re.compile(r"^kavka [a-z -]+: (?!warning: )", re.MULTILINE)
 VARYING = re.compile(
     r"(?<![\w-])[\w-]{22}(?![\w-])|[\d.]+ m?s\b|\d[\d.]+|(?:Leader|Replicas):\s+[\d,]+"
+    r"|\w+ ago\b|\S+/undo/\S+"
 )
+ESCAPE_SEQUENCE = re.compile(r"\x1b\[[\d;?]*[A-Za-z]")
 
 # Page -> the script that creates the state that the page starts from.
 FIXTURES = {
@@ -62,6 +66,17 @@ FIXTURES = {
 CONTINUES = {"docs/recovery.md": ("docs/operations.md", "\n## Sizing")}
 # Pages whose commands may print a warning only if the page shows one.
 QUIET = ("README.md", "docs/tour.md", "docs/data.md", "docs/scripting.md")
+TERMINAL_PAGES = ("README.md", "docs/tour.md")
+# Page and command -> the script that creates the fault which the command diagnoses.
+FAULTS = {
+    ("README.md", "kavka doctor -t orders"): """
+        kavka configs set orders retention.ms=1h
+        kavka topics alter orders --partitions 3 --wait
+        printf '{"partition":1,"timestamp":%d000,"value":"%600s"}\\n' \\
+            "$(date -d '80 hours ago' +%s)" old "$(date +%s)" new |
+            kavka producer orders --input json
+    """,
+}
 # Absolute paths that would reach beyond the test.
 REPLACEMENTS = {"/tmp/tour": "tour"}
 
@@ -73,6 +88,7 @@ class Example:
     command: str
     output: str = ""
     must_be_quiet: bool = False
+    needs_terminal: bool = False
 
     def is_incomplete(self):
         if "<<" in self.command:
@@ -80,19 +96,19 @@ class Example:
         return self.command.endswith(("\\", "|"))
 
 
-def examples_of(text):
+def examples_of(text, languages=("console",)):
     examples: list[Example] = []
-    in_block = False
+    language = ""
     for number, line in enumerate(text.splitlines(), 1):
         if line.startswith("```"):
-            in_block = line == "```console"
-        elif not in_block:
+            language = line.removeprefix("```")
+        elif language not in languages:
             continue
         elif examples and examples[-1].is_incomplete():
             examples[-1].command += f"\n{line}"
         elif prompt := PROMPT.fullmatch(line):
             nodes = [f"kafka{n}" for n in prompt[1].split(",")] if prompt[1] else [""]
-            examples.append(Example(number, nodes, prompt[2]))
+            examples.append(Example(number, nodes, prompt[2], needs_terminal=language == "text"))
         else:
             examples[-1].output += f"{line}\n"
     return examples
@@ -121,6 +137,7 @@ def has_shape(actual, shown):
 
 
 def normalized_lines(text):
+    text = ESCAPE_SEQUENCE.sub("", text)
     text = re.sub(r"Isr: ([\d,]+)", lambda m: f"Isr: {sorted(m[1].split(','))}", text)
     lines = (line if line.isdigit() else VARYING.sub("*", line) for line in text.splitlines())
     return {" ".join(line.split()) for line in lines} - {""}
@@ -136,6 +153,9 @@ def run_on(machine, example, directory):
     command, shown = example.command, example.output
     for path, replacement in REPLACEMENTS.items():
         command, shown = command.replace(path, replacement), shown.replace(path, replacement)
+    if example.needs_terminal:
+        sized = shlex.quote(f"stty cols 80 rows 24; {command}")
+        command = f"TERM=xterm NO_COLOR=1 script -qec {sized} /dev/null"
     variables = f"{directory}/variables{machine}"
     script = f"""
         set -a -o pipefail
@@ -186,7 +206,8 @@ def check_links(path):
 
 def steps(page, directory):
     """Yields the name and the action of each step."""
-    examples = examples_of((TOP / page).read_text())
+    languages = ("console", "text") if page in TERMINAL_PAGES else ("console",)
+    examples = examples_of((TOP / page).read_text(), languages)
     fixture = FIXTURES.get(page, "")
     if any(example.machines != [""] for example in examples):
         fixture = f'"{TOP}/tests/examples/machines" create\n{fixture}'
@@ -201,4 +222,6 @@ def steps(page, directory):
     for example in examples:
         example.must_be_quiet = page in QUIET
         name = f"{page}:{example.line_number}: {example.command.splitlines()[0]}"
+        if fault := FAULTS.get((page, example.command)):
+            yield f"fixture of {name}", lambda fault=fault: finish(start(fault, directory))
         yield name, partial(run_example, example, directory)
