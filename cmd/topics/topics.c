@@ -187,7 +187,7 @@ static const struct command *const topics_verbs[] = {
 };
 
 static const struct example topics_examples[] = {
-	{"kavka topics create orders -p 3 -r 2", "3 partitions, replication factor 2"},
+	{"kavka topics create orders -p 3", "create a topic with 3 partitions"},
 	{"kavka topics list", "list all topic names"},
 	{"kavka topics describe orders", "show partitions, leaders and replicas"},
 	{"kavka topics analyze orders -o @-1h", "skew and hot keys of the last hour"},

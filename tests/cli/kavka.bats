@@ -200,7 +200,7 @@ at_terminal()
 	run -0 at_terminal "$KAVKA_BIN" help lab
 	[[ $output == *"  lesson  "*"Also: "*students* ]]
 	run -0 at_terminal "$KAVKA_BIN" topics --help
-	[[ "${lines[0]}" == "  kavka topics create orders -p 3 -r 2 "* ]]
+	[[ "${lines[0]}" == "  kavka topics create orders -p 3 "* ]]
 	PAGER="sed s/^/page:/" run -0 at_terminal "$KAVKA_BIN" help topics --all
 	[[ "$output" == *"page:"*"--under-min-isr-partitions"*"--version"* ]]
 	# shellcheck disable=SC2016 # the pager's
