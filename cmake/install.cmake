@@ -23,7 +23,8 @@ add_custom_target(tools
 # ---- Manual ----------------------------------------------------------------------------------
 # man/kavka-NAME.1.in with its @OPTIONS@ from the table of the command.
 set(man_dir ${CMAKE_BINARY_DIR}/man)
-file(MAKE_DIRECTORY ${man_dir})
+# man(1) looks for man/manN in each directory of PATH.
+file(MAKE_DIRECTORY ${man_dir}/man1 ${man_dir}/man5)
 file(GLOB man_templates CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/man/*.in)
 if(NOT KAVKA_EXTRAS)
 	list(JOIN extra_pages "|" pattern)
@@ -40,10 +41,12 @@ foreach(template ${man_templates})
 	else()
 		list(APPEND generate --man-commands)
 	endif()
-	add_custom_command(OUTPUT ${man_dir}/${page}
-		COMMAND ${generate} > ${man_dir}/${page}
+	string(REGEX MATCH "[0-9]$" section ${page})
+	set(path ${man_dir}/man${section}/${page})
+	add_custom_command(OUTPUT ${path}
+		COMMAND ${generate} > ${path}
 		DEPENDS kavka ${template} VERBATIM)
-	list(APPEND man_pages ${man_dir}/${page})
+	list(APPEND man_pages ${path})
 endforeach()
 
 # ---- Completions -----------------------------------------------------------------------------

@@ -213,8 +213,8 @@ def steps(page, directory):
         fixture = f'"{TOP}/tests/examples/machines" create\n{fixture}'
     yield f"fixture of {page}", lambda: finish(start(fixture, directory))
     yield f"{page}: links", partial(check_links, TOP / page)
-    if TOP / page == tables.PAGE:
-        yield f"{page}: generated tables", partial(tables.check, directory)
+    if TOP / page in tables.PAGES:
+        yield f"{page}: generated tables", partial(tables.check, TOP / page, directory)
     if page in CONTINUES:
         first, heading = CONTINUES[page]
         for example in examples_of((TOP / first).read_text().partition(heading)[0]):

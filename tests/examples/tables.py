@@ -1,4 +1,4 @@
-"""Generates the tables of docs/compatibility.md from the binary.
+"""Generates the tables of docs/compatibility.md and docs/commands.md from the binary.
 
 Each table stands between the lines `<!-- generated: NAME -->` and `<!-- end -->`.
 """
@@ -11,7 +11,8 @@ from pathlib import Path
 
 from shell import KAVKA, TOP, Failure, finish, start
 
-PAGE = TOP / "docs/compatibility.md"
+COMPATIBILITY = TOP / "docs/compatibility.md"
+PAGES = (COMPATIBILITY, TOP / "docs/commands.md")
 
 # The versions are those that running listeners advertise.
 QUERIES = """
@@ -84,21 +85,33 @@ def inert_configs(_directory):
     return "\n\n".join(paragraphs) + "\n"
 
 
-def generate(directory):
-    generators = {"apis": apis, "features": features, "tools": tools, "configs": inert_configs}
-    finish(start(QUERIES, directory))
+def commands(_directory):
+    return subprocess.check_output([KAVKA, "help", "--reference"], text=True).lstrip()
+
+
+def generate(page, directory):
+    generators = {
+        "apis": apis,
+        "features": features,
+        "tools": tools,
+        "configs": inert_configs,
+        "commands": commands,
+    }
+    if page == COMPATIBILITY:
+        finish(start(QUERIES, directory))
     return re.sub(
         r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)",
         lambda m: f"{m[1]}\n{generators[m[2]](directory)}\n{m[3]}",
-        PAGE.read_text(),
+        page.read_text(),
         flags=re.DOTALL,
     )
 
 
 def write(directory):
-    PAGE.write_text(generate(directory))
+    for page in PAGES:
+        page.write_text(generate(page, directory))
 
 
-def check(directory):
-    if generate(directory) != PAGE.read_text():
+def check(page, directory):
+    if generate(page, directory) != page.read_text():
         raise Failure("out of date; run tests/examples/run --write-tables")

@@ -149,5 +149,5 @@ void help_write_welcome(struct out *out)
 		}
 	}
 	out_text(out, "\nA command's options: kavka <command> -h\n"
-		      "All commands:        kavka help\n");
+		      "All commands:        kavka help   Search: kavka help <words>\n");
 }

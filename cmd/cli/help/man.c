@@ -16,7 +16,7 @@
 #define MAN_OWN_MARK "\\(dg" /* a dagger */
 
 /* Backslashes and leading dots and quotes mean something to roff. */
-static void man_text(struct out *out, const char *text)
+void man_text(struct out *out, const char *text)
 {
 	for (; *text; text++) {
 		if (*text == '\\')
@@ -245,7 +245,7 @@ void man_write_config(struct out *out, const struct config_def *def, struct aren
 }
 
 /* kavka's own configs are internal only so that DescribeConfigs equals Apache's. */
-static bool man_has_config(const struct config_def *def)
+bool man_has_config(const struct config_def *def)
 {
 	return !(def->flags & CONFIG_INTERNAL) ||
 	       strncmp(def->name, "kavka.", strlen("kavka.")) == 0;

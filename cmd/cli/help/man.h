@@ -4,6 +4,16 @@
 
 #include "base/buf.h"
 
+struct command;
+struct config_def;
+
+/* Writes text, escaped for roff. */
+void man_text(struct out *out, const char *text);
+/* Whether the config is documented. */
+bool man_has_config(const struct config_def *def);
+/* Moves the examples and options of a command's page ahead of its rules. */
+void man_reorder(struct out *page, const struct command *c);
+
 /* An entry for each rule of diagnosis/rules.def. */
 void man_write_causes(struct out *out);
 

@@ -2,7 +2,9 @@
 #include "cmd/cli/command.h"
 #include "cmd/cli/old_names.h"
 #include "cmd/cli/output.h"
+#include "cmd/cli/help/examples.h"
 #include "cmd/cli/help/man.h"
+#include "cmd/cli/help/search.h"
 #include "cmd/cli/verb.h"
 
 #include "base/buf.h"
@@ -78,6 +80,8 @@ static void overview_write(struct out *out, bool is_terminal)
 		      "its manual.\nThe bootstrap servers come from -b (--bootstrap-server), then\n"
 		      "$KAVKA_BOOTSTRAP_SERVERS, then the current profile (kavka profile), then\n"
 		      "localhost:9092.\n");
+	if (is_terminal)
+		out_text(out, "\nTo search, give other words: kavka help empty a topic\n");
 }
 
 void help_print_short_overview(void)
@@ -105,7 +109,7 @@ void help_print_short_overview(void)
 
 struct help_args {
 	const char *man, *completion, *template;
-	bool man_commands, man_configs, links, all;
+	bool man_commands, man_configs, links, all, search, reference;
 };
 
 #define AT(field) offsetof(struct help_args, field)
@@ -115,6 +119,10 @@ static const struct opt help_opts[] = {
 	 .summary = "Show all options of the command",
 	 .help = "Show all options of the command, not only the most used; without a command, "
 		 "also Apache's names of the commands."},
+	{"search", OPT_FLAG, AT(search),
+	 .help = "Search for the words, even if the first is a command."},
+	{"reference", OPT_FLAG, AT(reference),
+	 .help = "Print every command and verb with an example, as Markdown."},
 	{"man", OPT_STRING, AT(man), .arg = "command",
 	 .help = "Print the options of a command as mdoc source."},
 	{"man-commands", OPT_FLAG, AT(man_commands),
@@ -138,9 +146,9 @@ struct fill {
 };
 
 /* Prints the template with its marks, which come in this order, replaced; no template: the first
- * text alone. */
+ * text alone. `subject` is the command whose manual page it is, or NULL. */
 static int help_fill(const struct run *run, const char *template, const struct fill *fills,
-		     unsigned count, bool is_man)
+		     unsigned count, bool is_man, const struct command *subject)
 {
 	struct out filled;
 	struct err err = {0};
@@ -172,6 +180,8 @@ static int help_fill(const struct run *run, const char *template, const struct f
 		at = found + strlen(fills[i].mark);
 	}
 	out_text(&filled, at);
+	if (subject)
+		man_reorder(&filled, subject);
 	if (is_man)
 		man_print(&filled);
 	else
@@ -197,6 +207,37 @@ static int help_unknown(struct run *run, const char *what, const char *name,
 	return help_usage(run, &err);
 }
 
+static const char *help_query(struct run *run)
+{
+	const char *query = run->words[0];
+
+	for (unsigned i = 1; i < run->word_count; i++)
+		query = arena_printf(&run->arena, "%s %s", query, run->words[i]);
+	return query;
+}
+
+static int help_search(struct run *run)
+{
+	struct err err = {0};
+
+	if (run->word_count == 0) {
+		err_set(&err, E_USAGE, "--search requires words to search for");
+		return help_usage(run, &err);
+	}
+	if (search_print(&run->arena, help_query(run)) > 0)
+		return EXIT_OK;
+	print_error("%s: nothing matches '%s'\n", run->name, help_query(run));
+	return EXIT_NOT_FOUND;
+}
+
+static void help_print_reference(struct arena *a)
+{
+	for (enum section s = SECTION_NONE + 1; s < SECTION_COUNT; s++) {
+		print_text("\n## %s\n\n", section_titles[s]);
+		examples_print_markdown(a, s);
+	}
+}
+
 /* `kavka help`, `kavka help COMMAND`, `kavka help COMMAND SUBCOMMAND`. */
 static int help_show(struct run *run, struct out *text, bool is_all)
 {
@@ -215,6 +256,9 @@ static int help_show(struct run *run, struct out *text, bool is_all)
 		c = command_find_alias(name);
 		full = c ? c->alias : NULL;
 	}
+	/* Scripts test for a command by this status, so matches do not make it a success. */
+	if (!c && search_print(&run->arena, help_query(run)) > 0)
+		return EXIT_USAGE;
 	if (!c)
 		return help_unknown(run, "command", name, commands);
 	verb = run->word_count > 1 ? verb_find(c, run->words[1]) : NULL;
@@ -273,7 +317,7 @@ static int help_make_formats(struct run *run, const char *template)
 		if ((*c)->man_write)
 			fills[count++] =
 				fill_generate(&run->arena, (*c)->man_mark, (*c)->man_write);
-	code = help_fill(run, template, fills, count, true);
+	code = help_fill(run, template, fills, count, true, NULL);
 	for (unsigned i = 0; i < count; i++)
 		out_fini(fills[i].text);
 	return code;
@@ -288,7 +332,7 @@ static int help_make(struct run *run, const struct help_args *args, struct out *
 
 	if (args->completion) {
 		if (complete_write(text, args->completion))
-			return help_fill(run, args->template, fills, 1, false);
+			return help_fill(run, args->template, fills, 1, false, NULL);
 		err_set(&err, E_USAGE, "unknown shell '%s': expected bash, zsh or fish",
 			args->completion);
 		return help_usage(run, &err);
@@ -307,7 +351,7 @@ static int help_make(struct run *run, const struct help_args *args, struct out *
 		fills[1].mark = "@CAUSES@\n";
 		man_write_causes(pages);
 	}
-	return help_fill(run, args->template, fills, ARRAY_LEN(fills), true);
+	return help_fill(run, args->template, fills, ARRAY_LEN(fills), true, c);
 }
 
 static int help_run(struct run *run, void *data)
@@ -316,6 +360,12 @@ static int help_run(struct run *run, void *data)
 	struct out text, pages;
 	int code;
 
+	if (args->search)
+		return help_search(run);
+	if (args->reference) {
+		help_print_reference(&run->arena);
+		return EXIT_OK;
+	}
 	if (args->links) {
 		help_print_links();
 		return EXIT_OK;
@@ -334,9 +384,11 @@ static int help_run(struct run *run, void *data)
 const struct command cmd_help = {
 	.name = "help",
 	.summary = "list the commands, or show the options of one",
-	.words = "[command [subcommand]]",
+	.words = "[command [subcommand] | words ...]",
+	.examples = EXAMPLES({"kavka help topics create", "the options of a verb"},
+			     {"kavka help --search consumer lag", "search the help"}),
 	.opts = help_opts,
-	.most_used = "all",
+	.most_used = "all search",
 	.args_size = sizeof(struct help_args),
 	.run = help_run,
 	.section = SECTION_GENERAL,

@@ -3,6 +3,7 @@
 #include "unit/support.h"
 
 #include "cmd/cli/command.h"
+#include "cmd/cli/help/examples.h"
 #include "cmd/cli/help/opt_sections.h"
 #include "cmd/cli/verb.h"
 #ifndef KAVKA_WITHOUT_EXTRAS
@@ -241,15 +242,32 @@ static void test_every_command_is_in_the_overview(void **state)
 			fail_msg("%s has no section", table[i]->name);
 }
 
+static void check_examples_of(const struct command *c, const struct command *verb)
+{
+	const struct example *e;
+	struct arena a;
+
+	arena_init(&a);
+	e = examples_of(&a, c, verb);
+	if (verb && !e->line)
+		fail_msg("%s %s: no example (see help/examples.def)", c->name, verb->name);
+	for (; e->line; e++)
+		check_example(e->line);
+	arena_fini(&a);
+}
+
 static void test_examples_parse(void **state)
 {
 	(void)state;
 	commands = table;
 	for (unsigned i = 0; table[i]; i++) {
-		if (table[i] != &cmd_help && table[i] != &cmd_complete && !table[i]->examples)
+		if (table[i] != &cmd_complete && !table[i]->examples)
 			fail_msg("%s: the help has no examples", table[i]->name);
 		for (const struct example *e = table[i]->examples; e && e->line; e++)
 			check_example(e->line);
+		check_examples_of(table[i], NULL);
+		for (const struct command *const *v = table[i]->verbs; v && *v; v++)
+			check_examples_of(table[i], *v);
 	}
 }
 

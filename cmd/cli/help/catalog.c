@@ -1,0 +1,297 @@
+#include "cmd/cli/help/catalog.h"
+
+#include "cmd/cli/help/examples.h"
+#include "cmd/cli/help/hint.h"
+#include "cmd/cli/help/man.h"
+#include "cmd/cli/help/opt_sections.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/verb.h"
+
+#include "base/mem.h"
+#include "client/config/config.h"
+#include "config/config.h"
+#include "diagnosis/diagnosis.h"
+#include "wire/errors.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#define WEIGHT_TASK 1.3 /* commands, verbs and examples */
+#define WEIGHT_COMMON 1.15
+#define WEIGHT_OPTION 0.95
+#define WEIGHT_RARE 0.8
+
+/* These repeat the vocabulary of the everyday commands, and would crowd them out. */
+#define SPECIALIZED_COMMANDS \
+	"api cat client-metrics console help lab metadata-shell run share-consumer streams-reset " \
+	"verify zookeeper"
+
+static void catalog_add(struct catalog *cat, struct catalog_entry entry)
+{
+	struct catalog_entry *copy = arena_memdup(cat->arena, &entry, sizeof(entry));
+
+	if (cat->last)
+		cat->last->next = copy;
+	else
+		cat->first = copy;
+	cat->last = copy;
+	cat->count++;
+}
+
+static const char *or_empty(const char *text)
+{
+	return text ? text : "";
+}
+
+/* ---- Commands ---------------------------------------------------------------------------- */
+
+/* An example with the option, or else the first example extended by it, or else the help. */
+static const char *option_line(struct arena *a, const struct catalog_entry *owner,
+			       const struct example *examples, const struct opt *o)
+{
+	const char *flag = arena_printf(a, "--%s", o->name);
+	const char *others = strstr(owner->line, " -");
+	char *placeholder;
+
+	for (const struct example *e = examples; e->line; e++)
+		if (word_in(e->line, flag, strlen(flag)))
+			return e->line;
+	/* The example's own options might conflict with this one. */
+	if (o->needs || (others && strcmp(others, " --dry-run") != 0))
+		return arena_printf(a, "kavka help %s --all", owner->title);
+	if (!o->arg)
+		return arena_printf(a, "%s %s", owner->line, flag);
+	placeholder = arena_strdup(a, strpbrk(o->arg, " [|(") ? "value" : o->arg);
+	for (char *at = placeholder; *at; at++)
+		*at = (char)toupper((unsigned char)*at);
+	return arena_printf(a, "%s %s %s", owner->line, flag, placeholder);
+}
+
+/* Adds a command, or one of its verbs, with its examples and options. */
+static void catalog_add_command(struct catalog *cat, const struct command *c,
+				const struct command *verb)
+{
+	struct arena *a = cat->arena;
+	const struct command *self = verb ? verb_as_command(a, c, verb) : c;
+	const struct example *examples = examples_of(a, c, verb);
+	const char *title = verb ? arena_printf(a, "%s %s", c->name, verb->name) : c->name;
+	const char *names =
+		arena_printf(a, "%s %s %s %s", title, or_empty(self->also), or_empty(self->flag),
+			     or_empty(self->alias ? self->alias : c->alias));
+	double scale = word_in(SPECIALIZED_COMMANDS, c->name, strlen(c->name)) ? WEIGHT_RARE : 1;
+	struct catalog_entry owner = {title,
+				      {title, self->summary, names},
+				      examples->line,
+				      .weight = scale * WEIGHT_TASK};
+
+	/* Its verbs are the better answers. */
+	if (!verb && c->verbs) {
+		owner.line = arena_printf(a, "kavka %s -h", c->name);
+		owner.weight = scale;
+	}
+	catalog_add(cat, owner);
+	for (const struct example *e = examples; e->line; e++) {
+		const char *context =
+			arena_printf(a, "%s %s", names, or_empty(strstr(e->line, " -")));
+
+		if (e->comment)
+			catalog_add(cat, (struct catalog_entry){title,
+								{e->comment, e->comment, context},
+								e->line,
+								.weight = owner.weight});
+	}
+	for (const struct opt *o = self->opts; o && o->name; o++) {
+		bool is_of_verb = !verb && c->verbs && !(o->flags & OPT_NO_VERB);
+		/* The options that most commands have are listed for one of them. */
+		bool is_repeated = opt_is_shared(o->name) && strcmp(title, "topics list") != 0;
+
+		if (!opt_is_listed(o) || is_of_verb || is_repeated)
+			continue;
+		catalog_add(cat, (struct catalog_entry){
+					 arena_printf(a, "%s --%s", title, o->name),
+					 {o->name, o->help,
+					  arena_printf(a, "%s %s", title, or_empty(o->words))},
+					 option_line(a, &owner, examples, o),
+					 .weight = scale * WEIGHT_OPTION});
+	}
+}
+
+static void catalog_add_synonym(struct catalog *cat, const char *word)
+{
+	char *argv[] = {arena_strdup(cat->arena, word)};
+	struct hint hint = hint_find(cat->arena, 1, argv);
+
+	if (!hint.line || hint.is_example)
+		return;
+	for (const struct catalog_entry *e = cat->first; e; e = e->next) {
+		if (strcmp(e->title, hint.command + strlen("kavka ")) == 0) {
+			catalog_add(cat, (struct catalog_entry){e->title,
+								{word, e->fields[CATALOG_TEXT], ""},
+								hint.line,
+								.weight = WEIGHT_COMMON});
+			return;
+		}
+	}
+}
+
+/* ---- Configs ----------------------------------------------------------------------------- */
+
+static void catalog_add_config(struct catalog *cat, const struct config_def *def, const char *kind,
+			       const char *setter, double weight)
+{
+	struct arena *a = cat->arena;
+	const char *text = def->doc;
+
+	if (!man_has_config(def))
+		return;
+	if (def->flags & CONFIG_INERT) {
+		text = arena_printf(a, "No effect in kavka. %s", text);
+		weight *= WEIGHT_RARE;
+	} else if (def->default_text && *def->default_text) {
+		text = arena_printf(a, "%s Default: %s.", text, def->default_text);
+	}
+	catalog_add(cat,
+		    (struct catalog_entry){arena_printf(a, "%s (%s config)", def->name, kind),
+					   {def->name, text,
+					    arena_printf(a, "set %s config %s", kind,
+							 config_def_valid_text(def, a))},
+					   arena_printf(a, "kavka %s %s=VALUE", setter, def->name),
+					   .weight = weight});
+}
+
+static void catalog_add_configs(struct catalog *cat)
+{
+	size_t count;
+	const struct config_def *defs = config_defs(CONFIG_RESOURCE_TOPIC, &count);
+
+	for (size_t i = 0; i < count; i++)
+		catalog_add_config(cat, &defs[i], "topic", "configs set orders", WEIGHT_COMMON);
+
+	defs = config_defs(CONFIG_RESOURCE_BROKER, &count);
+	for (const struct config_def *d = defs; d < defs + count; d++) {
+		const char *setter = "broker --override";
+
+		if (d->flags & CONFIG_DYNAMIC_ONLY)
+			setter = "configs set --broker 1";
+		else if (d->scope == CONFIG_CLUSTER_WIDE && !(d->flags & CONFIG_AT_START))
+			setter = "configs set --broker-defaults";
+		catalog_add_config(cat, d, "broker", setter,
+				   d->importance == CONFIG_LOW ? WEIGHT_RARE : 1);
+	}
+
+	defs = config_defs(CONFIG_RESOURCE_GROUP, &count);
+	for (size_t i = 0; i < count; i++)
+		catalog_add_config(cat, &defs[i], "group", "configs set --group billing",
+				   WEIGHT_RARE);
+
+	for (const struct config_def *d = client_config_rows; d < client_config_rows + CC_COUNT;
+	     d++) {
+		const char *tool = d->scope & CLIENT_PRODUCER ? "producer" : "consumer";
+
+		catalog_add_config(cat, d, d->scope & CLIENT_ADMIN ? "client" : tool,
+				   arena_printf(cat->arena, "%s orders --command-property", tool),
+				   1);
+	}
+}
+
+/* ---- Errors and their causes ------------------------------------------------------------- */
+
+/* Where to start with an error. The first row that is a part of its name applies. */
+static const char *error_line(const char *name)
+{
+	static const struct {
+		const char *part, *line;
+	} rows[] = {
+		{"MESSAGE_TOO_LARGE", "kavka configs set orders max.message.bytes=10MB"},
+		{"NOT_ENOUGH_REPLICAS", "kavka topics describe --under-min-isr-partitions"},
+		{"OFFSET_OUT_OF_RANGE", "kavka groups reset billing --to earliest"},
+		{"REPLICATION_FACTOR", "kavka cluster list-endpoints"},
+		{"TOKEN", "kavka tokens list"},
+		{"AUTHORIZATION", "kavka acls check orders -g billing"},
+		{"REASSIGNMENT", "kavka reassign --list"},
+		{"UNSUPPORTED_VERSION", "kavka api-versions"},
+		{"CLUSTER_ID", "kavka storage info -c server.properties"},
+		{"VOTER", "kavka quorum describe --status"},
+		{"CONTROLLER", "kavka quorum describe --status"},
+		{"TRANSACTION", "kavka transactions list"},
+		{"PRODUCER", "kavka transactions list"},
+		{"GROUP", "kavka doctor -g billing"},
+		{"MEMBER", "kavka doctor -g billing"},
+		{"REBALANCE", "kavka doctor -g billing"},
+		{"GENERATION", "kavka doctor -g billing"},
+		{"COORDINATOR", "kavka doctor -g billing"},
+		{"TOPIC", "kavka doctor -t orders"},
+		{"LEADER", "kavka doctor -t orders"},
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+		if (strstr(name, rows[i].part))
+			return rows[i].line;
+	return "kavka doctor";
+}
+
+static void catalog_add_errors(struct catalog *cat)
+{
+	static const int16_t codes[] = {
+#define X(name, code, kind, text) code,
+#include "wire/errors.def"
+#undef X
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(codes); i++) {
+		const char *name = kafka_error_name(codes[i]);
+		char buf[EXCEPTION_TEXT_MAX];
+
+		if (codes[i] == KERR_NONE)
+			continue;
+
+		const char *exception = arena_strdup(cat->arena, kafka_exception(codes[i], buf));
+
+		catalog_add(cat, (struct catalog_entry){
+					 arena_printf(cat->arena, "%s (error %d)", name, codes[i]),
+					 {name, kafka_error_text(codes[i]), exception},
+					 error_line(name),
+					 .weight = WEIGHT_RARE});
+	}
+}
+
+static void catalog_add_causes(struct catalog *cat)
+{
+	for (const struct rule *r = diagnosis_rules; r->judge; r++) {
+		struct catalog_entry entry = {
+			.title = arena_printf(cat->arena, "%s (cause)", r->cause),
+			.fields = {arena_printf(cat->arena, "%s %s", r->cause, r->symptom),
+				   arena_printf(cat->arena, "%s %s", r->symptom, r->explanation),
+				   "why client"},
+			.line = "kavka doctor",
+			.weight = WEIGHT_COMMON,
+		};
+
+		if (r->scope == SCOPE_GROUP) {
+			entry.fields[CATALOG_CONTEXT] = "why consumer group";
+			entry.line = "kavka doctor -g billing";
+		} else if (r->scope == SCOPE_TOPIC) {
+			entry.fields[CATALOG_CONTEXT] = "why topic";
+			entry.line = "kavka doctor -t orders";
+		}
+		catalog_add(cat, entry);
+	}
+}
+
+struct catalog catalog_collect(struct arena *a, const char *query)
+{
+	struct catalog cat = {.arena = a};
+
+	for (const struct command *const *c = commands; *c; c++) {
+		if ((*c)->section == SECTION_NONE)
+			continue;
+		catalog_add_command(&cat, *c, NULL);
+		for (const struct command *const *v = (*c)->verbs; v && *v; v++)
+			catalog_add_command(&cat, *c, *v);
+	}
+	catalog_add_synonym(&cat, query);
+	catalog_add_configs(&cat);
+	catalog_add_errors(&cat);
+	catalog_add_causes(&cat);
+	return cat;
+}

@@ -1,0 +1,32 @@
+/* Everything that the help's search can find. It is collected for each search from the tables of
+ * commands, configs, error codes and doctor's rules. */
+#ifndef KAVKA_CMD_CLI_HELP_CATALOG_H
+#define KAVKA_CMD_CLI_HELP_CATALOG_H
+
+#include "base/arena.h"
+
+enum catalog_field {
+	CATALOG_NAME,
+	CATALOG_TEXT,    /* printed after the title */
+	CATALOG_CONTEXT, /* other names, and what the entry belongs to */
+	CATALOG_FIELD_COUNT,
+};
+
+struct catalog_entry {
+	const char *title;
+	const char *fields[CATALOG_FIELD_COUNT]; /* never NULL */
+	const char *line;                        /* to run */
+	double weight; /* how likely such an entry is wanted; 1 for an ordinary config */
+	struct catalog_entry *next;
+};
+
+struct catalog {
+	struct arena *arena;
+	struct catalog_entry *first, *last;
+	size_t count;
+};
+
+/* Allocates in `a`. If `query` is another tool's name of a command, it gets an entry too. */
+struct catalog catalog_collect(struct arena *a, const char *query);
+
+#endif

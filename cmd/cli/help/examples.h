@@ -1,0 +1,14 @@
+/* The examples of a command or verb, from its own table, its command's and examples.def. */
+#ifndef KAVKA_CMD_CLI_HELP_EXAMPLES_H
+#define KAVKA_CMD_CLI_HELP_EXAMPLES_H
+
+#include "cmd/cli/command.h"
+
+/* Those that run `verb`, or no verb if that is NULL. The table is in `a`, and may be empty. */
+const struct example *examples_of(struct arena *a, const struct command *c,
+				  const struct command *verb);
+
+/* Prints the tables of docs/commands.md for one section of the help. */
+void examples_print_markdown(struct arena *a, enum section section);
+
+#endif

@@ -1,0 +1,10 @@
+/* `kavka help WORDS`: ranks the entries of catalog.h by a user's words. */
+#ifndef KAVKA_CMD_CLI_HELP_SEARCH_H
+#define KAVKA_CMD_CLI_HELP_SEARCH_H
+
+#include "base/arena.h"
+
+/* Prints the best matches, at most one screen of them, and returns their number. */
+unsigned search_print(struct arena *a, const char *query);
+
+#endif

@@ -1,0 +1,209 @@
+#include "cmd/cli/help/terms.h"
+
+#include "base/mem.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#define STEM_LEN_MIN 3
+
+static const char stop_words[] =
+	" an and apache are as at be been being by can certain did do does for from given has have"
+	" every go how if in into is it its kafka kavka me my of on or org our particular please "
+	"sh should"
+	" so some specific that the their them there these this to up want was we what when where"
+	" which who will with you your ";
+
+/* The words of a line mean the same. With a colon, those before it lead to those after it. */
+static const char synonyms[] =
+	/* Actions */
+	"show list describe print\n"
+	"see view display get inspect check find look: show list describe print\n"
+	"delete remove\n"
+	"drop erase destroy rid: delete remove\n"
+	"empty clear truncate wipe clean trim: purge\n"
+	"create add new make\n"
+	"alter change set update modify edit\n"
+	"increase raise more decrease reduce lower resize: alter change increase max\n"
+	"scale expand: add balance\n"
+	"consume read receive fetch\n"
+	"produce write send publish\n"
+	"load import: produce file\n"
+	"save download dump: export backup\n"
+	"rewind replay reprocess reread seek again: reset rewind replay\n"
+	"search filter grep find: search grep select\n"
+	"copy mirror clone migrate\n"
+	"move reassign\n"
+	"rebalance redistribute spread even uneven imbalance: balance preferred skew\n"
+	"retire decommission evacuate replace: drain unregister\n"
+	"stop exit quit shutdown shut\n"
+	"abort cancel terminate kill\n"
+	"disable turn off prevent: enable\n"
+	"start launch: run\n"
+	"benchmark performance stress speed fast: perf throughput\n"
+	"watch live: monitor follow\n"
+	"troubleshoot debug problem: diagnose\n"
+	"recover restore repair\n"
+	/* Things */
+	"data event payload content: record value\n"
+	"broker server node\n"
+	"config configuration configure property\n"
+	"dir directory folder path location\n"
+	"disk space storage usage: disk size\n"
+	"size big bigger biggest large larger largest huge: size large larger bytes\n"
+	"count number many\n"
+	"max limit\n"
+	"quota throttle rate bandwidth: quota throttle rate throughput\n"
+	"time timestamp date datetime\n"
+	"yesterday ago hour minute day week: time hour week\n"
+	"retention retain keep\n"
+	"ttl expire expiry forever old long: retention expire\n"
+	"beginning earliest oldest start first\n"
+	"latest last newest recent tail\n"
+	"latest: end\n"
+	"lag behind backlog unread\n"
+	"isr insync sync\n"
+	"replica replication\n"
+	"offload archive cold: tiered remote\n"
+	"context environment switch: profile\n"
+	"fsync flush\n"
+	"port address bind: listen port\n"
+	"docker kubernetes nat external outside remote: container advertised\n"
+	"ui gui dashboard: web\n"
+	"kraft raft: quorum controller\n"
+	"dlq dlt: dead letter\n"
+	"regex wildcard pattern: regex pattern expression\n"
+	"multiple: several\n"
+	"fake dummy random sample: generate\n"
+	"queue: share topic\n"
+	"heap ram oom: memory\n"
+	/* Security */
+	"tls ssl\n"
+	"encrypt mtls certificate cert secure: tls ssl certificate keystore\n"
+	"permission access rights privilege authorize denied: acl authorization\n"
+	"grant give permit let: allow\n"
+	"block forbid: deny\n"
+	"auth authenticate login username: sasl authenticate login user\n"
+	"password credential secret\n"
+	"user principal account\n"
+	"kerberos gssapi\n"
+	"oauth oidc jwt: oauthbearer\n"
+	/* Symptoms */
+	"stuck hanging hung stalled frozen\n"
+	"vanish disappear missing lost lose loss gone: vanish lost loss gone expire\n"
+	"duplicate twice deduplicate: duplicate twice idempotence\n"
+	"corrupt damaged broken bad\n"
+	"offline unavailable down leaderless\n"
+	"health healthy alive status\n"
+	"kicked evicted: rejoining\n"
+	"unused inactive idle\n"
+	"not no cannot never nothing\n"
+	"unable won doesn don isn cant: not cannot\n";
+
+/* A light stemmer: "deletes", "deleted", "deleting" and "deletion" all become "delet". */
+static const char *term_stem(char *word)
+{
+	static const char suffixes[][5] = {"s", "ing", "ed", "ion", "ment", "ly", "e"};
+	static const char irregular[][2][16] = {
+		{"messag", "record"},
+		{"msg", "record"},
+		{"consumer", "consum"},
+		{"producer", "produc"},
+		{"listener", "listen"},
+		{"maximum", "max"},
+		{"minimum", "min"},
+		{"automatical", "auto"},
+		{"automatic", "auto"},
+		{"expirat", "expir"},
+		{"authorizat", "authoriz"},
+		{"ids", "id"},
+		{"superuser", "super"},
+		{"kept", "keep"},
+		{"sent", "send"},
+		{"idempotent", "idempotenc"},
+		{"transactional", "transact"},
+	};
+	size_t len = strlen(word);
+
+	if (strcmp(word, "settings") == 0)
+		return "config"; /* not the verb "set" */
+	for (size_t i = 0; i < ARRAY_LEN(suffixes); i++) {
+		size_t suffix_len = strlen(suffixes[i]);
+
+		if (len < STEM_LEN_MIN + suffix_len || strcmp(word + len - 2, "ss") == 0 ||
+		    strcmp(word + len - suffix_len, suffixes[i]) != 0)
+			continue;
+		len -= suffix_len;
+		word[len] = '\0';
+	}
+	if (word[len - 1] == 'y')
+		word[len - 1] = 'i'; /* as "copies" leaves it */
+	else if (len > STEM_LEN_MIN && word[len - 1] == word[len - 2])
+		word[len - 1] = '\0'; /* "lagging" */
+	for (size_t i = 0; i < ARRAY_LEN(irregular); i++)
+		if (strcmp(word, irregular[i][0]) == 0)
+			return irregular[i][1];
+	return word;
+}
+
+static bool is_stop_word(const char *word, size_t len)
+{
+	for (const char *at = strstr(stop_words, word); at; at = strstr(at + 1, word))
+		if (at[-1] == ' ' && at[len] == ' ')
+			return true;
+	return false;
+}
+
+static size_t word_len(const unsigned char *text)
+{
+	size_t len = 0;
+
+	while (isalnum(text[len]) && !(len > 1 && islower(text[len - 1]) && isupper(text[len])))
+		len++;
+	return len;
+}
+
+struct terms terms_of(struct arena *a, const char *text)
+{
+	struct terms terms = {arena_array(a, strlen(text) / 2 + 1, sizeof(*terms.items)), 0};
+
+	while (*text) {
+		size_t len = word_len((const unsigned char *)text);
+
+		if (strncmp(text, "can't", strlen("can't")) == 0) {
+			terms.items[terms.count++] = "cannot";
+		} else if (len > 1 && !isdigit((unsigned char)*text)) {
+			char *word = arena_strndup(a, text, len);
+
+			for (size_t i = 0; i < len; i++)
+				word[i] = (char)tolower((unsigned char)word[i]);
+			if (!is_stop_word(word, len))
+				terms.items[terms.count++] = term_stem(word);
+		}
+		text += len > 0 ? len : 1;
+	}
+	return terms;
+}
+
+bool terms_have(struct terms terms, const char *term)
+{
+	for (unsigned i = 0; i < terms.count; i++)
+		if (strcmp(terms.items[i], term) == 0)
+			return true;
+	return false;
+}
+
+struct terms terms_synonyms(struct arena *a, const char *term)
+{
+	const char *found = "";
+
+	for (const char *line = synonyms; *line; line += strcspn(line, "\n") + 1) {
+		size_t len = strcspn(line, ":\n");
+		const char *targets = line[len] == ':' ? line + len : line;
+
+		if (terms_have(terms_of(a, arena_strndup(a, line, len)), term))
+			found = arena_printf(a, "%s %.*s", found, (int)strcspn(targets, "\n"),
+					     targets);
+	}
+	return terms_of(a, found);
+}

@@ -1,0 +1,98 @@
+#!/usr/bin/env bats
+# The help's search, its first examples, and the order of a manual page.
+
+load common
+
+setup_file()
+{
+	suite_start
+	export KAVKA_BOOTSTRAP_SERVERS=$BROKER
+}
+
+teardown_file()
+{
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	cd "$BATS_TEST_TMPDIR" || return
+}
+
+kavka()
+{
+	"$KAVKA_BIN" "$@"
+}
+
+# best COUNT: the first results in $output.
+best()
+{
+	awk -v RS= -v count="$1" 'NR <= count' <<<"$output"
+}
+
+@test "help: at least 34 of 40 questions are answered by the first three results, on one screen" {
+	local question answer score=0
+
+	while IFS=: read -r question answer; do
+		output=$(kavka help --search "$question")
+		[ "$(fold -w 80 <<<"$output" | wc -l)" -lt 24 ]
+		if grep -qE -- "${answer# }" <<<"$(best 3)"; then
+			score=$((score + 1))
+		else
+			echo "unanswered: $question"
+		fi
+	done < <(grep -v '^#' "$BATS_TEST_DIRNAME/help-questions.txt")
+	[ "$score" -ge 34 ]
+}
+
+@test "help: configs, errors, exceptions, causes, synonyms and typos are found, with status 2" {
+	local word wanted
+
+	while read -r word wanted; do
+		run -2 kavka help "$word"
+		[[ $(best 1) == *"$wanted"* ]] || { show; return 1; }
+	done <<-END
+		segment.ms (topic config)
+		linger.ms (producer config)
+		NOT_COORDINATOR (error 16)
+		RecordTooLargeException MESSAGE_TOO_LARGE
+		crash-loop kavka doctor -g
+		lag kavka groups describe
+		tail kavka consumer
+		tombstnoe --tombstone
+	END
+}
+
+@test "help: a command's name shows its help, unless --search is given" {
+	[ "$(kavka help consumer lag)" = "$(kavka help consumer)" ]
+	run -0 kavka help --search consumer lag
+	out_has "kavka groups describe"
+	run -5 kavka help --search xyzzy
+	run -5 kavka help --search '' the 42 ž
+	run -2 kavka help --search
+	run -2 kavka help xyzzy
+	out_has "unknown command 'xyzzy'"
+}
+
+@test "help: the first examples run on a single broker" {
+	local name line
+
+	for name in topics producer copy configs offsets delete-records reassign log-dirs elect \
+		replica-verification groups transactions client-metrics api-versions cluster \
+		quorum features export apply wait repair api doctor; do
+		line=$(kavka help "$name" | sed -n '1s/ *#.*//p')
+		echo "$line"
+		[[ $line == "  kavka $name"* ]]
+		eval "${line/localhost:9092/$BROKER}" <<<record
+	done
+}
+
+@test "manual: examples and options come before the rules, and no text is lost" {
+	local template=${top_dir:?}/man/kavka-consumer.1.in
+
+	kavka help --man consumer --template "$template" >page
+	[[ $(sed -n 's/^\.Sh //p' page | paste -sd ,) == *DESCRIPTION,USAGE\ EXAMPLES,OPTIONS,DETAILS,* ]]
+	run -0 comm -23 <(tr -s ' ' '\n' <"$template" | sort) <(tr -s ' ' '\n' <page | sed 's/^\\&//;p;s/^/\\\&/' | sort)
+	out @OPTIONS@
+}
