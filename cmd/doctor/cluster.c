@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "client/admin/admin_configs.h"
 #include "client/admin/admin_log_dirs.h"
+#include "cluster/activity.h"
 #include "monitor/damage.h"
 #include "monitor/quorum_faults.h"
 
@@ -422,14 +423,39 @@ static void check_disks(struct doctor *d)
 			report_damage(d, &damage.replicas[i]);
 }
 
+static bool state_has_leaderless(const struct cluster_state *state)
+{
+	for (int32_t t = 0; t < state->topic_count; t++)
+		for (int32_t p = 0; p < state->topics[t].partition_count; p++)
+			if (partition_state_is_offline(&state->topics[t].partitions[p].state))
+				return true;
+	return false;
+}
+
+/* A diagnosis must not send ElectLeaders, so this probes a newer, read-only extension. */
+static bool broker_has_election_dry_run(struct doctor *d, int32_t id)
+{
+	struct activity_query query = {
+		.tables = ACTIVITY_FAILED_LOGINS, .broker_ids = &id, .broker_count = 1};
+
+	inquiry_begin(&d->inquiry);
+
+	struct cluster_activity read =
+		cluster_activity_read(&d->inquiry.reader.batch, &query, &d->run->arena);
+
+	inquiry_end(&d->inquiry);
+	return read.fact.status == FACT_KNOWN;
+}
+
 void doctor_cluster(struct doctor *d)
 {
-	unsigned reachable = 0;
+	const struct doctor_broker *reachable = NULL;
 
 	for (unsigned i = 0; i < d->broker_count; i++)
-		reachable += d->brokers[i].is_reachable;
+		if (d->brokers[i].is_reachable)
+			reachable = &d->brokers[i];
 	finding_section(d, "state of the cluster");
-	if (reachable == 0) {
+	if (!reachable) {
 		finding(d, LEVEL_INFO, "cluster", "cluster", NULL,
 			"not checked: no broker is reachable at its advertised address");
 		return;
@@ -438,6 +464,8 @@ void doctor_cluster(struct doctor *d)
 	(void)!cluster_state_read(&d->state, d->client, STATE_CONFIGS | STATE_PLACEMENT, NULL);
 	d->hidden.arena = &d->run->arena;
 	(void)!hidden_search(&d->hidden, d->client, NULL);
+	if (state_has_leaderless(&d->state))
+		d->has_election_dry_run = broker_has_election_dry_run(d, reachable->id);
 	doctor_partitions(d);
 	check_factors(d);
 	check_disks(d);

@@ -67,6 +67,8 @@ struct doctor {
 	struct inquiry inquiry;
 	struct facts facts;
 
+	bool has_election_dry_run; /* only probed if a partition has no leader */
+
 	/* Set by doctor_partitions(): what would obstruct kavka reassign. */
 	int32_t stranded_factor_max; /* among partitions with a replica on a broker that is down */
 	bool has_leaderless;

@@ -72,15 +72,21 @@ static const char *drain_remedy(struct doctor *d, const char *down)
 static const char *election_remedy(struct doctor *d, const struct causes *c)
 {
 	struct finding f = {.arena = &d->run->arena};
+	const char *topic = quote_word(&f, c->unelected_topic);
 
-	finding_command(&f, &d->facts,
-			"elect --election-type unclean --topic=%s --partition %d --dry-run",
-			quote_word(&f, c->unelected_topic), c->unelected_partition);
+	if (d->has_election_dry_run) {
+		finding_advise(&f, "preview the loss for each partition");
+		finding_command(&f, &d->facts,
+				"elect --election-type unclean --topic=%s --partition %d --dry-run",
+				topic, c->unelected_partition);
+	} else {
+		finding_advise(&f, "compare their sizes before an unclean election");
+		finding_command(&f, &d->facts, "log-dirs --describe --topic-list=%s", topic);
+	}
 	return arena_printf(f.arena,
 			    "check again, since an election may be in progress; if it persists, no "
-			    "running replica is known to have all committed records, so preview "
-			    "the loss for each partition: %s",
-			    f.command);
+			    "running replica is known to have all committed records, so %s: %s",
+			    f.advice, f.command);
 }
 
 static const char *causes_remedy(struct doctor *d, const struct causes *c)

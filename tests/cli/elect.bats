@@ -129,3 +129,24 @@ candidates_are()
 	[ "$(timeout 60 "$KAVKA_BIN" consume "$T" -b "$BROKER" --from-beginning --max-messages 3 |
 		xargs)" = "1 2 4" ]
 }
+
+@test "elect: doctor offers a dry run for a partition whose running replicas are ineligible" {
+	improvement
+	lab up 2 --controllers 1 --port 0 --direct --no-profile --config kavka.shards=1
+	BROKER=$(lab ps --json | jq -rs 'map(select(.node <= 2).address) | join(",")')
+	"$KAVKA_BIN" topics create "$T" -b "$BROKER" --replica-assignment 1:2 --wait \
+		--config min.insync.replicas=1
+	for node in 1 2; do
+		echo "$node" | "$KAVKA_BIN" produce "$T" -b "$BROKER"
+		lab stop "$node"
+	done
+	truncate -s 0 "$(find lab -path "*/$T-0/*.log" | sort | tail -n 1)"
+	lab start 1
+	lab start 2
+	wait_for 60 doctor_offers "kavka elect --election-type unclean --topic=$T --partition 0 --dry-run"
+}
+
+doctor_offers()
+{
+	[[ $("$KAVKA_BIN" doctor -b "$BROKER" --timeout 20000) == *"$1"* ]]
+}

@@ -33,6 +33,8 @@ static void judge(struct doctor *d, int64_t min_isr)
 	doctor_partitions(d);
 }
 
+static bool has_election_dry_run;
+
 /* Three brokers; what is said of such a partition. */
 static void assert_finds(int32_t leader, int32_t replicas, int32_t in_sync, int64_t min_isr,
 			 enum level level, const char *text)
@@ -50,6 +52,7 @@ static void assert_finds(int32_t leader, int32_t replicas, int32_t in_sync, int6
 	r.topics_count = 1;
 	topic_fill(&r.topics[0], &run.arena, "orders", leader, replicas, in_sync);
 	d.metadata = &r;
+	d.has_election_dry_run = has_election_dry_run;
 	judge(&d, min_isr);
 	printed = capture_text(&captured);
 	if (!strstr(printed, text))
@@ -78,6 +81,8 @@ static void test_partitions(void **state)
 		     "broker 4: it has replicas, but is offline");
 	/* Only a broker that is down is to be started. */
 	assert_finds(-1, 3, 0, 2, LEVEL_FAIL, "-> check again");
+	assert_finds(-1, 3, 0, 2, LEVEL_FAIL, "kavka log-dirs --describe --topic-list=orders\n");
+	has_election_dry_run = true;
 	assert_finds(-1, 3, 0, 2, LEVEL_FAIL, "unclean --topic=orders --partition 0 --dry-run\n");
 	assert_finds(-1, 4, 0, 2, LEVEL_FAIL, "-> start broker 4,");
 	assert_finds(-1, 4, 0, 2, LEVEL_FAIL, "cannot move partitions without a leader");
