@@ -136,22 +136,17 @@ static void check_sizes(struct doctor *d, const char *name,
 			max, ours);
 }
 
-static void check_future(struct doctor *d, const char *name, int32_t partitions)
+static void check_future(struct doctor *d, const char *name)
 {
-	struct position *positions =
-		arena_array(&d->run->arena, (size_t)partitions + 1, sizeof(*positions));
-	int64_t *times = arena_array(&d->run->arena, (size_t)partitions + 1, sizeof(*times));
-	int64_t newest = -1, ahead_ms;
-	struct err err = {0};
+	const struct facts facts = {.topic = d->facts.topic, .now_ms = clock_wall_ms()};
+	struct finding cause = {.arena = &d->run->arena};
+	int64_t ahead_ms = facts.topic->max_timestamp - facts.now_ms;
 
-	for (int32_t i = 0; i < partitions; i++)
-		positions[i] = (struct position){str_of(name), i, -3, -1, STR_NULL, 0};
-	if (admin_offsets(d->client, positions, (size_t)partitions, false, times, &err) < 0)
+	/* One screen needs only the rule's warning. Scripts may match this one. */
+	rule_future_timestamp(&facts, &cause);
+	if (d->is_one_screen && cause.message && cause.severity == SEVERITY_WARN)
 		return;
-	for (int32_t i = 0; i < partitions; i++)
-		newest = MAX(newest, times[i]);
-	ahead_ms = newest - clock_wall_ms();
-	if (newest > 0 && ahead_ms > FUTURE_MS)
+	if (ahead_ms > FUTURE_MS)
 		finding(d, LEVEL_WARN, "clock", name,
 			"the clock of a producer or of this machine is wrong: retention by time "
 			"keeps such records longer",
@@ -381,7 +376,6 @@ void doctor_topic(struct doctor *d, const char *name)
 	for (int32_t i = 0; known && i < known->partition_count; i++)
 		check_partition(d, name, &known->partitions[i]);
 	check_sizes(d, name, configs);
-	check_future(d, name, topic->partitions_count);
 
 	bool may_read = check_access(d, name);
 	int64_t group_bytes = d->args->group ? INQUIRY_FETCH_BYTES / 2 : 0;
@@ -389,6 +383,7 @@ void doctor_topic(struct doctor *d, const char *name)
 	d->inquiry.fetch_bytes_left -= group_bytes;
 	d->facts.topic = topic_facts_read(&d->inquiry, r, may_read);
 	d->inquiry.fetch_bytes_left += group_bytes;
+	check_future(d, name);
 	if (d->is_one_screen && known)
 		summarize_partitions(d, name, known);
 	if (d->args->probe)

@@ -184,6 +184,7 @@ static void topic_read_logs(struct inquiry *q, struct topic_facts *t,
 	else if (t->policy.is_known)
 		first = topic_look_up(q, t, count, 0, false);
 	for (size_t i = 0; i < count; i++) {
+		t->max_timestamp = MAX(t->max_timestamp, max.timestamps[i]);
 		if (start.at[i].offset < 0 || end.at[i].offset < start.at[i].offset)
 			continue;
 

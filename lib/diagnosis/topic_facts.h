@@ -40,7 +40,8 @@ struct sampled_key {
 struct topic_facts {
 	struct str name;
 	int32_t partition_count;
-	int64_t read_ms; /* a group may be observed for long between this and the diagnosis */
+	int64_t read_ms;       /* a group may be observed for long between this and the diagnosis */
+	int64_t max_timestamp; /* of all logs, including purged records; 0: none */
 	struct topic_policy policy;
 	struct log_facts *logs; /* of the partitions with known offsets, the longest first */
 	size_t log_count;

@@ -252,3 +252,32 @@ is_seen_advancing()
 	run -0 bash -c "$(sed -n '/^ *kavka configs set/,/--bootstrap-server/p' screen | sed "1s|kavka|'$KAVKA_BIN'|")"
 	out_has "Completed updating config"
 }
+
+@test "doctor: a future timestamp gets one warning at a terminal" {
+	local policy topic
+
+	for policy in "delete:timestamp at offset 0" "compact:newest record"; do
+		topic=$T${policy%:*}
+		"$KAVKA_BIN" topics create "$topic" -b "$BROKER" --wait --config "cleanup.policy=${policy%:*}" \
+			--config message.timestamp.after.max.ms=9000000000
+		printf '{"key":"a","value":"b","timestamp":%s}\n' $((EPOCHSECONDS * 1000 + 3000000000)) |
+			"$KAVKA_BIN" producer "$topic" -b "$BROKER" --input json
+		NO_COLOR=1 run script -qec "'$KAVKA_BIN' doctor -b $BROKER --timeout 20000 -t $topic" \
+			/dev/null </dev/null
+		[ "$(grep -c "WARN  $topic" <<<"$output")" = 1 ]
+		out_has "${policy#*:}"
+		run doctor "$BROKER" -t "$topic"
+		finds "WARN  clock       $topic: its newest record" "the clock of a producer"
+	done
+}
+
+@test "doctor: a topic with large records leaves a part of the fetch budget to the group" {
+	"$KAVKA_BIN" topics create "$T" -b "$BROKER" -p 6 --config max.message.bytes=2000000 --wait
+	jq -nc '{partition: range(6), value: ("x" * 1500000)}' |
+		"$KAVKA_BIN" producer "$T" -b "$BROKER" --input json \
+			--command-property max.request.size=2000000 --compression-codec none
+	"$KAVKA_BIN" groups reset -b "$BROKER" --group "$T" --topic "$T" --to-earliest --execute
+	run doctor "$BROKER" -t "$T" -g "$T"
+	out_has "2 of 2 recent records"
+	[[ $output != *"fetches at most"* ]]
+}
