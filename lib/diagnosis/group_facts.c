@@ -169,6 +169,7 @@ static size_t topic_ends_read(const struct group_facts *g, struct inquiry *q,
 struct sample_counts {
 	struct frequent_keys keys;
 	double bytes;
+	int64_t first_batch_bytes;
 };
 
 static void sample_visit(struct peek_target *t, const struct batch *b, const struct record *r)
@@ -177,6 +178,8 @@ static void sample_visit(struct peek_target *t, const struct batch *b, const str
 
 	if (!r)
 		return;
+	if (counts->first_batch_bytes == 0)
+		counts->first_batch_bytes = (int64_t)b->size_bytes;
 	counts->bytes += (double)b->size_bytes / MAX(b->record_count, 1);
 	if (r->key.data)
 		frequent_keys_add(&counts->keys, r->key, t->partition, r->size_bytes);
@@ -200,6 +203,7 @@ static void read_sample(struct group_facts *g, struct inquiry *q, const struct g
 	frequent_keys_init(&counts.keys, SAMPLE_KEYS);
 	if (inquiry_peek(q, &peek, "the unread records") && target.found_count > 0) {
 		s->input = in;
+		s->first_batch_bytes = counts.first_batch_bytes;
 		s->record_count = target.found_count;
 		s->record_bytes = counts.bytes / (double)target.found_count;
 	}

@@ -55,7 +55,7 @@ struct assignee {
 	int64_t lag;
 	const struct group_input *oldest, *largest; /* by age_ms and lag; NULL: no inputs */
 
-	/* The longest recent interval between its commits, and the mean number of records in one.
+	/* The longest usual interval between its commits, and the mean number of records in one.
 	 * If it has made too few, those of the other members. 0: unknown. */
 	int64_t rhythm_ms, commit_size;
 	/* For how long it has committed nothing in the partitions where records are waiting, at
@@ -72,6 +72,7 @@ struct lag_sample {
 	const struct group_input *input; /* NULL: nobody is behind */
 	int64_t record_count;
 	double record_bytes; /* the mean, as stored and fetched */
+	int64_t first_batch_bytes;
 	struct str top_key;
 	int64_t top_key_count;
 	/* Records since the first of them, in the input and in its whole topic. */

@@ -10,6 +10,7 @@
 /* Commits that are closer than this count as one. */
 #define COMMIT_RESOLUTION_MS 500
 #define RHYTHM_WINDOW_MS GROUP_MINUTES(60)
+#define RHYTHM_OUTLIER_INTERVALS_MIN 20
 #define OVERDUE_FACTOR 4
 #define TREND_STEP_MS_MIN 10000
 /* Smaller differences are jitter. */
@@ -75,15 +76,31 @@ static int64_t assignee_committed_count(const struct assignee *a)
 	return count;
 }
 
+/* One long interval among many is a night without records, or an earlier stall. */
+static int64_t rhythm_of(const int64_t *times, size_t count)
+{
+	int64_t longest_ms = 0, second_ms = 0;
+	size_t i;
+
+	/* A single interval may end in the extra commit of a rebalance. */
+	if (count <= 2)
+		return 0;
+	for (i = 0; i + 1 < count && times[0] - times[i] < RHYTHM_WINDOW_MS; i++) {
+		int64_t interval_ms = times[i] - times[i + 1];
+		int64_t shorter_ms = MIN(longest_ms, interval_ms);
+
+		second_ms = MAX(second_ms, shorter_ms);
+		longest_ms = MAX(longest_ms, interval_ms);
+	}
+	return i >= RHYTHM_OUTLIER_INTERVALS_MIN ? second_ms : longest_ms;
+}
+
 static void assignee_time_commits(struct assignee *a, const struct timeline *t, struct arena *arena)
 {
 	int64_t *times, next_ms = INT64_MAX;
 	size_t count = assignee_commit_times(a, arena, &times);
 
-	/* A single interval may end in the extra commit of a rebalance. */
-	for (size_t i = 1; count > 2 && i < count && times[0] - times[i - 1] < RHYTHM_WINDOW_MS;
-	     i++)
-		a->rhythm_ms = MAX(a->rhythm_ms, times[i - 1] - times[i]);
+	a->rhythm_ms = rhythm_of(times, count);
 	if (a->rhythm_ms > 0)
 		a->commit_size = assignee_committed_count(a) / (int64_t)(count - 1);
 	for (size_t i = 0; i < count && times[i] > t->rebalanced_ms; i++) {

@@ -6,9 +6,12 @@
 #define HOT_SAMPLE_RECORDS_MIN 30
 /* A hot partition gets this many times the mean of the others. */
 #define HOT_PARTITION_FACTOR 2
-/* A broker averages over eleven seconds, and the record size is sampled. On Apache's broker, a
- * throttled consumer was measured at 56% of a low quota. */
-#define QUOTA_USE_MIN 0.5
+/* Apache's broker allows ten seconds of the quota in its window, and withholds the whole of a
+ * response that does not fit. So up to half of the allowance stays unused, and a sample takes up to
+ * twelve seconds to expire. A batch that exceeds the allowance is never delivered.
+ * Source: ClientQuotaManager.java, Rate.java, handleFetchRequest() of KafkaApis.scala */
+#define QUOTA_WINDOW_SECONDS 10
+#define QUOTA_USE_MIN 0.4
 #define QUOTA_USE_MAX 1.5
 /* The default of max.partition.fetch.bytes. */
 #define PARTITION_FETCH_BYTES (1 << 20)
@@ -51,6 +54,13 @@ static double quota_use(const struct fetch_quota *quota, const struct group_fact
 	return rate * g->sample.record_bytes;
 }
 
+static bool quota_withholds_batch(const struct fetch_quota *quota, const struct group_facts *g,
+				  const struct assignee *a)
+{
+	return g->sample.input == a->largest && assignee_is_overdue(a) &&
+	       (double)g->sample.first_batch_bytes > QUOTA_WINDOW_SECONDS * quota->bytes_per_second;
+}
+
 static bool quota_explains(const struct fetch_quota *quota, const struct group_facts *g,
 			   const struct assignee *a)
 {
@@ -60,9 +70,11 @@ static bool quota_explains(const struct fetch_quota *quota, const struct group_f
 	if (use > 0)
 		return use >= QUOTA_USE_MIN * limit &&
 		       use <= QUOTA_USE_MAX * limit * (double)assignee_broker_count(a);
-	/* After a single fetch, a low quota throttles a client for minutes. No request reveals a
-	 * member's user, so only a matching rate points to the quota of a named one. */
-	return a->silent_ms >= GROUP_PATIENCE_MS && str_is_null(quota->user) &&
+	/* No request reveals a member's user, so only a matching rate points to a named one. */
+	if (a->silent_ms < GROUP_PATIENCE_MS || !str_is_null(quota->user))
+		return false;
+	/* kavka's broker delivers a large batch, and then throttles the client for minutes. */
+	return quota_withholds_batch(quota, g, a) ||
 	       limit * (double)a->silent_ms / 1000 < (double)a->input_count * PARTITION_FETCH_BYTES;
 }
 
@@ -111,6 +123,12 @@ void rule_consumer_quota(const struct facts *facts, struct finding *f)
 
 	if (use == 0)
 		pace = arena_printf(f->arena, "has paused for %s", quote_duration(f, a->silent_ms));
+	if (quota_withholds_batch(quota, g, a)) {
+		pace = arena_printf(f->arena, "%s at a batch of %s, which is too large", pace,
+				    quote_size(f, g->sample.first_batch_bytes));
+		factor *= (double)g->sample.first_batch_bytes /
+			  (QUOTA_WINDOW_SECONDS * quota->bytes_per_second);
+	}
 	if (a->trend.is_growing && a->trend.read_count > 0)
 		factor *= (double)a->trend.arrived_count / (double)a->trend.read_count;
 	finding_state(f, warn_if(a->trend.is_growing || assignee_is_overdue(a)), CAUSE_LIKELY,

@@ -1,10 +1,11 @@
 /* Why a group stands still or pauses. */
 #include "diagnosis/group_rules.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 
-/* A member that is killed right after joining remains for its session timeout. */
-#define CRASH_LIFETIME_MS_MAX 90000
+/* A member that is killed at its first poll waits out its predecessor's session, then its own. */
+#define CRASH_LIFETIME_MS_MAX 100000
 #define CRASH_COUNT_MIN 2
 /* Kubernetes waits up to five minutes before it restarts a container. */
 #define RESTART_DELAY_MS_MAX GROUP_MINUTES(6)
@@ -30,12 +31,43 @@ static bool membership_outlasts_poll(const struct membership *m)
 	       membership_duration_ms(m) >= m->poll_interval_ms - POLL_EARLY_MS;
 }
 
+static bool membership_is_brief(const struct membership *m)
+{
+	return !membership_outlasts_poll(m) && membership_duration_ms(m) <= CRASH_LIFETIME_MS_MAX;
+}
+
+/* The partition with the most records among those without a commit; NULL: none. */
+static const struct group_input *uncommitted_input(const struct group_facts *g)
+{
+	const struct group_input *largest = NULL;
+
+	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++)
+		if (in->at.committed < 0 && in->lag.known > (largest ? largest->lag.known : 0))
+			largest = in;
+	return largest;
+}
+
 /* ---- Crashes --------------------------------------------------------------------------------- */
+
+/* The last commit that left old records unread. Members that get further into a backlog each time
+ * before they leave do not stop at one record, even if they never reach some partitions. */
+static int64_t backlog_moved_ms(const struct group_facts *g)
+{
+	int64_t last_ms = 0;
+
+	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++) {
+		int64_t moved_ms = group_input_moved_ms(g, in);
+
+		if (moved_ms - (g->timeline.to_ms - in->age_ms) >= GROUP_PATIENCE_MS)
+			last_ms = MAX(last_ms, moved_ms);
+	}
+	return last_ms;
+}
 
 /* Counts the members that have come and gone while the first unread record was waiting. In a
  * deployment, those that leave have been there for long, and those that join stay and commit. */
 static int64_t crash_count(const struct group_facts *g, const struct group_input *in,
-			   const struct membership **last)
+			   int64_t backlog_ms, const struct membership **last)
 {
 	const struct group_member *owner = in->assignee ? in->assignee->member : NULL;
 	int64_t now_ms = g->timeline.to_ms, count = 0;
@@ -48,8 +80,7 @@ static int64_t crash_count(const struct group_facts *g, const struct group_input
 			if (owner && str_eq(m->id, owner->id) &&
 			    m->joined_ms < MAX(since_ms, now_ms - CRASH_LIFETIME_MS_MAX))
 				return 0;
-		} else if (m->joined_ms > since_ms && !membership_outlasts_poll(m) &&
-			   membership_duration_ms(m) <= CRASH_LIFETIME_MS_MAX) {
+		} else if (m->joined_ms > MAX(since_ms, backlog_ms) && membership_is_brief(m)) {
 			if (count++ == 0)
 				*last = m;
 		}
@@ -69,6 +100,7 @@ static const struct group_input *crash_input(const struct group_facts *g, size_t
 	const struct group_input *end = g->inputs + g->input_count, *latest = g->inputs;
 	const struct group_input *suspect = NULL;
 	const struct membership *last;
+	int64_t backlog_ms = backlog_moved_ms(g);
 
 	*count = 0;
 	/* A share group gives up on a record at its delivery limit. */
@@ -84,13 +116,23 @@ static const struct group_input *crash_input(const struct group_facts *g, size_t
 			       group_input_moved_ms(g, in) == group_input_moved_ms(g, latest);
 
 		if (!is_read || in->age_ms == 0 || in->is_blocked ||
-		    crash_count(g, in, &last) < CRASH_COUNT_MIN)
+		    crash_count(g, in, backlog_ms, &last) < CRASH_COUNT_MIN)
 			continue;
 		++*count;
 		if (!suspect || in->age_ms > suspect->age_ms)
 			suspect = in;
 	}
 	return suspect;
+}
+
+/* Whether another partition stopped at about the same time, so that either may hold the record. */
+static bool crash_is_ambiguous(const struct group_facts *g, const struct group_input *suspect)
+{
+	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++)
+		if (in != suspect && in->age_ms > 0 &&
+		    imaxabs(suspect->age_ms - in->age_ms) < GROUP_PATIENCE_MS)
+			return true;
+	return false;
 }
 
 void rule_crash_loop(const struct facts *facts, struct finding *f)
@@ -103,7 +145,8 @@ void rule_crash_loop(const struct facts *facts, struct finding *f)
 	if (!in)
 		return;
 
-	int64_t count = crash_count(g, in, &last), offset = in->unread->first_offset;
+	int64_t count = crash_count(g, in, backlog_moved_ms(g), &last);
+	int64_t offset = in->unread->first_offset;
 	int64_t unchanged_ms = g->timeline.to_ms - group_input_moved_ms(g, in);
 	const char *partition = cite_input(f, in);
 
@@ -117,8 +160,18 @@ void rule_crash_loop(const struct facts *facts, struct finding *f)
 		      cite_client(f, last->client_id, last->host));
 	evidence_int(f, "unchangedMs", unchanged_ms);
 	evidence_int(f, "departures", count);
-	finding_advise(f, "see the application's log; to skip the record, stop the members and "
-			  "review this plan");
+	if (partition_count > 1 && crash_is_ambiguous(g, in)) {
+		finding_advise(f, "the record may be in any stalled partition: see the "
+				  "application's log, and the records of that time");
+		finding_command(f, facts,
+				"consumer --topic %s -o @%" PRId64 " --until @%" PRId64
+				" -e --json",
+				quote_word(f, in->topic), in->unread->timestamp,
+				in->unread->timestamp + GROUP_PATIENCE_MS);
+		return;
+	}
+	finding_advise(f, "confirm the offset in the application's log; to skip the record, stop "
+			  "the members and review this plan");
 	finding_command(
 		f, facts, "groups reset --group %s --topic %s:%d --to-offset %" PRId64 " --dry-run",
 		quote_word(f, g->view.id), quote_word(f, in->topic), in->partition, offset + 1);
@@ -134,15 +187,31 @@ struct rejoins {
 	bool ends_at_poll;  /* and hardly longer */
 };
 
-/* Instances may share a client id and a host, but then their memberships overlap. */
-static struct rejoins rejoins_until(const struct membership *last, int64_t now_ms)
+/* Java's default is consumer-GROUP-N, where N counts the consumers that the process has created.
+ * Source: maybeOverrideClientId() of ConsumerConfig.java */
+static struct str client_id_stem(struct str id, struct str group)
 {
+	const struct str prefix = STR_LIT("consumer-");
+	struct str stem = id;
+
+	while (stem.len > 0 && isdigit((unsigned char)stem.data[stem.len - 1]))
+		stem.len--;
+	if (stem.len == prefix.len + group.len + 1 &&
+	    str_eq((struct str){id.data, prefix.len}, prefix))
+		return stem;
+	return id;
+}
+
+/* Instances may share a client id and a host, but then their memberships overlap. */
+static struct rejoins rejoins_until(const struct membership *last, const struct timeline *t)
+{
+	const struct str stem = client_id_stem(last->client_id, t->group);
 	struct rejoins r = {last, last, 0, true, true};
 
 	for (const struct membership *m = last; m; m = m->older) {
-		if (m->left_ms == 0 || now_ms - m->left_ms > REJOIN_WINDOW_MS ||
-		    !str_eq(m->client_id, last->client_id) || !str_eq(m->host, last->host) ||
-		    (m != last && m->left_ms > r.first->joined_ms))
+		if (m->left_ms == 0 || t->to_ms - m->left_ms > REJOIN_WINDOW_MS ||
+		    !str_eq(client_id_stem(m->client_id, t->group), stem) ||
+		    !str_eq(m->host, last->host) || (m != last && m->left_ms > r.first->joined_ms))
 			continue;
 		r.first = m;
 		/* Earlier memberships may date from before the incident. */
@@ -168,7 +237,8 @@ static bool rejoins_are_harmful(const struct rejoins *r, const struct group_fact
 	for (const struct membership *m = g->timeline.memberships; m; m = m->older)
 		if (m->left_ms == 0 && m->joined_ms < r->last->left_ms - two_periods_ms)
 			return true;
-	return r->ends_at_poll || (two_periods_ms < GROUP_STALL_MS && group_worst_assignee(g));
+	return r->ends_at_poll || (two_periods_ms < GROUP_STALL_MS &&
+				   (group_worst_assignee(g) || g->view.offset_count == 0));
 }
 
 void rule_rejoining_member(const struct facts *facts, struct finding *f)
@@ -182,7 +252,7 @@ void rule_rejoining_member(const struct facts *facts, struct finding *f)
 		if (m->left_ms == 0 || now_ms - m->left_ms > REJOIN_WINDOW_MS)
 			continue;
 
-		struct rejoins r = rejoins_until(m, now_ms);
+		struct rejoins r = rejoins_until(m, &g->timeline);
 
 		if (r.count > worst.count &&
 		    now_ms - m->left_ms <= 2 * rejoins_period_ms(&r) + GROUP_PATIENCE_MS)
@@ -192,11 +262,17 @@ void rule_rejoining_member(const struct facts *facts, struct finding *f)
 		return;
 
 	const struct membership *m = worst.last;
+	const struct group_input *uncommitted = uncommitted_input(g);
 	const char *reason = "";
 
 	if (worst.ends_at_poll)
 		reason = arena_printf(f->arena, ", when its max.poll.interval.ms=%d ran out",
 				      m->poll_interval_ms);
+	else if (g->view.offset_count == 0)
+		reason = "; the group has committed nothing";
+	else if (uncommitted)
+		reason = arena_printf(f->arena, "; the group has never committed %s",
+				      cite_input(f, uncommitted));
 	finding_state(f, warn_if(rejoins_are_harmful(&worst, g)),
 		      worst.ends_at_poll ? CAUSE_LIKELY : CAUSE_PROVEN, group_subject(f, g),
 		      "%s keeps rejoining, which rebalances the group: it left %s times in %s, "
@@ -209,9 +285,10 @@ void rule_rejoining_member(const struct facts *facts, struct finding *f)
 	if (worst.ends_at_poll)
 		finding_advise(f, "process fewer records per poll, or raise max.poll.interval.ms");
 	else if (worst.outlasts_poll || m->poll_interval_ms <= 0)
-		finding_advise(f, "search that client's log for max.poll.interval.ms");
+		finding_advise(f, "search that client's log for max.poll.interval.ms and restarts");
 	else
-		finding_advise(f, "see in that client's log why it restarts");
+		finding_advise(f, "see in that client's log why it restarts or closes its "
+				  "consumer");
 }
 
 /* ---- A stuck member -------------------------------------------------------------------------- */
@@ -219,6 +296,13 @@ void rule_rejoining_member(const struct facts *facts, struct finding *f)
 static bool input_repeats_commit(const struct group_facts *g, const struct group_input *in)
 {
 	return g->timeline.to_ms - in->past->repeated_ms < GROUP_PATIENCE_MS;
+}
+
+static bool assignee_is_polling(const struct group_facts *g, const struct assignee *a)
+{
+	return input_repeats_commit(g, a->oldest) ||
+	       (a->checkpoint_count > 0 &&
+		g->timeline.to_ms - a->checkpoints_ms[0] < GROUP_PATIENCE_MS);
 }
 
 /* Until then, the member may be restarting, or may commit after a time or a number of records. */
@@ -275,15 +359,46 @@ void rule_stuck_member(const struct facts *facts, struct finding *f)
 		      quote_count(f, in->lag.known), quote_duration(f, in->age_ms), habit);
 	evidence_int(f, "unchangedMs", worst->silent_ms);
 	evidence_int(f, "ageMs", in->age_ms);
-	if (stuck_count == 0) {
+	if (stuck_count == 0 && worst->silent_ms < LONG_WAIT_MS) {
 		finding_advise(f, "to rule out rare commits, watch it for longer");
 		finding_command(f, facts, "doctor --group %s --observe 5m",
 				quote_word(f, g->view.id));
 		return;
 	}
-	finding_advise(f, "take a thread dump and restart it; to see its next record");
+	if (assignee_is_polling(g, worst))
+		finding_advise(f, "it still polls, so check its log for errors at this record");
+	else if (stuck_count == 0)
+		finding_advise(f, "unless it commits this rarely, take a thread dump; to see its "
+				  "next record");
+	else
+		finding_advise(f, "take a thread dump and restart it; to see its next record");
 	finding_command(f, facts, "consumer --topic %s -p %d -o %" PRId64 " -n 1",
 			quote_word(f, in->topic), in->partition, in->unread->first_offset);
+}
+
+/* Only INFO: the member may have started at the end, or may store its offsets elsewhere. */
+void rule_never_committed(const struct facts *facts, struct finding *f)
+{
+	const struct group_facts *g = facts->group;
+	const struct timeline *t = &g->timeline;
+	const struct group_input *in = uncommitted_input(g);
+	int64_t owned_ms = t->to_ms - MAX(t->from_ms, t->rebalanced_ms);
+
+	if (!in || !in->assignee || !in->assignee->member || in->is_blocked || !in->unread ||
+	    in->unread->found_count == 0 || assignee_is_polling(g, in->assignee) ||
+	    MIN(owned_ms, t->to_ms - in->unread->timestamp) <
+		    GROUP_STALL_MS + in->assignee->rhythm_ms)
+		return;
+
+	const char *member = cite_assignee(f, in->assignee);
+
+	finding_state(f, SEVERITY_INFO, CAUSE_PROVEN, group_subject(f, g),
+		      "%s has owned %s for at least %s, and has committed none of its %s records",
+		      member, cite_input(f, in), quote_duration(f, owned_ms),
+		      quote_count(f, in->lag.known));
+	evidence_int(f, "unchangedMs", owned_ms);
+	finding_advise(f, "check its auto.offset.reset and enable.auto.commit; if it should have "
+			  "committed, take a thread dump");
 }
 
 /* ---- An open transaction --------------------------------------------------------------------- */

@@ -45,6 +45,14 @@ def group_crash_loop_among_other_commits(s):
     s.member("worker-a")
 
 
+@incident(OF_GROUP, "rejoining-member", "committed nothing")
+def group_crash_at_first_record(s):
+    s.start(group_initial_rebalance_delay_ms=3000)
+    s.create()
+    s.write(5, value="poison")
+    s.member("worker-a", enable_auto_commit="false")
+
+
 @incident(OF_GROUP, "stuck-member", "worker-. .*payments-1")
 def group_stuck_member(s):
     s.create(2)

@@ -188,6 +188,10 @@ static void a_short_timeline_proves_no_stall(void **state UNUSED)
 {
 	play(1, (struct traffic){1000, 0, 0, 5, 0, DAY_S});
 	expect("stuck-member ");
+	/* It may be an hourly sink, and five more minutes would not tell. */
+	unread[1].timestamp = AGO(HOUR_S);
+	assert_null(strstr(expect("").command, "--observe"));
+	unread[1].timestamp = AGO(DAY_S);
 	g.timeline.from_ms = AGO(3);
 	assert_null(expect("").message);
 	/* Half a minute is long for a program that commits every five seconds. */
@@ -219,6 +223,61 @@ static void an_expired_poll_interval_is_not_a_crash(void **state UNUSED)
 	for (int s = 120; s > 0; s -= 40)
 		join("b", s, s - 31)->poll_interval_ms = 30000;
 	assert_non_null(strstr(expect("rejoining-member ").message, "max.poll.interval.ms=30000"));
+}
+
+static void a_crash_that_stalls_several_partitions_skips_no_record(void **state UNUSED)
+{
+	play(0, stopped);
+	play(1, stopped);
+	for (int s = 200; s > 0; s -= 50)
+		join("b", s, s - 2);
+	assert_non_null(strstr(expect("crash-loop ").command, "kavka consumer --topic t "));
+	unread[1].timestamp = AGO(HOUR_S);
+	assert_non_null(strstr(expect("crash-loop ").command, "--topic t:1 --to-offset"));
+}
+
+static void short_lived_members_that_progress_do_not_crash(void **state UNUSED)
+{
+	play(0, slow);
+	play(1, stopped);
+	for (int s = 45; s > 0; s -= 10)
+		join("b", s, s - 3);
+	expect("rejoining-member ");
+	/* They drain the other partition before they reach the record. */
+	unread[0].timestamp = AGO(3);
+	expect("crash-loop ");
+}
+
+static void rejoining_is_seen_through_numbered_client_ids(void **state UNUSED)
+{
+	for (int s = 35; s > 0; s -= 10)
+		join(arena_printf(&arena, "consumer-g-%d", 40 - s), s, s - 3);
+	assert_non_null(strstr(expect("rejoining-member ").message, "has committed nothing"));
+	restart();
+	for (int s = 35; s > 0; s -= 10)
+		join(arena_printf(&arena, "worker-%d", 40 - s), s, s - 3);
+	assert_null(expect("").message);
+}
+
+static void one_earlier_pause_hides_no_stall(void **state UNUSED)
+{
+	play(1, stopped);
+
+	struct offset_point *commits = inputs[1].past->commits.points;
+
+	commits[0].at_ms -= GROUP_MINUTES(60);
+	expect("stuck-member ");
+	commits[1].at_ms -= GROUP_MINUTES(2);
+	expect("");
+}
+
+static void a_member_without_a_commit_is_named_once_it_had_time(void **state UNUSED)
+{
+	play(1, (struct traffic){0, 10, 0, 5, DAY_S, HOUR_S});
+	inputs[1].at.committed = -1;
+	assert_non_null(strstr(expect("").message, "b at h has owned t-1"));
+	g.timeline.rebalanced_ms = AGO(10);
+	assert_null(expect("").message);
 }
 
 static void slow_is_not_catching_up(void **state UNUSED)
@@ -306,8 +365,17 @@ static void a_quota_must_apply_and_be_reached(void **state UNUSED)
 	expect("consumer-quota ");
 	quota.bytes_per_second = 1800;
 	expect("consumer-quota ");
-	quota.bytes_per_second = 2500;
+	quota.bytes_per_second = 3000;
 	expect("slow-consumers ");
+	restart();
+	g.quotas = &quota;
+	g.quota_count = 1;
+	quota.bytes_per_second = 20000;
+	play(1, stopped);
+	g.sample = (struct lag_sample){.input = &inputs[1], .first_batch_bytes = 100000};
+	expect("stuck-member ");
+	g.sample.first_batch_bytes = 900000;
+	assert_non_null(strstr(expect("consumer-quota ").command, "consumer_byte_rate=180000"));
 	g.quotas = NULL;
 }
 
@@ -388,6 +456,11 @@ int main(void)
 		TEST(a_short_timeline_proves_no_stall),
 		TEST(rejoining_is_not_repeated_rolling_restarts),
 		TEST(an_expired_poll_interval_is_not_a_crash),
+		TEST(a_crash_that_stalls_several_partitions_skips_no_record),
+		TEST(short_lived_members_that_progress_do_not_crash),
+		TEST(rejoining_is_seen_through_numbered_client_ids),
+		TEST(one_earlier_pause_hides_no_stall),
+		TEST(a_member_without_a_commit_is_named_once_it_had_time),
 		TEST(slow_is_not_catching_up),
 		TEST(a_hot_key_needs_skew_and_a_growing_lag),
 		TEST(an_idle_member_is_a_standby_until_the_lag_grows),
