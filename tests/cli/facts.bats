@@ -3,6 +3,11 @@
 
 load common
 
+setup_file()
+{
+	use_tools
+}
+
 setup()
 {
 	improvement
@@ -30,7 +35,7 @@ rows()
 		topics list t --sizes;null, .bytes, null, null;null,$both,null,null
 		topics describe t --sizes;null, .partitions[0].bytes, null, null;null,$both,null,null
 		log-dirs --topic-list t --broker-list 2;.partitions[0].size, null, null, null;$one,null,null,null
-		reassign -t t --replication-factor 1 --dry-run;[.brokers[].before.bytes] | max, add, null, null;$one,$both,null,null
+		reassign -t t --balance --dry-run;[.brokers[].before.bytes] | max, add, null, null;$one,$both,null,null
 		top --once -t t;.topics[-1] | .bytes, .allReplicasBytes, (.partitions[0] | .logStartOffset, .logEndOffset);$one,$both,2,10
 		offsets t --time earliest;null, null, .offset, null;null,null,2,null
 		offsets t;null, null, null, .offset;null,null,null,10
