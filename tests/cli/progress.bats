@@ -58,7 +58,7 @@ commit()
 	kavka api OffsetCommit --version 4 --coordinator "$1" --json "{\"groupId\": \"$1\",
 		\"retentionTimeMs\": ${4:--1}, \"topics\": [{\"name\": \"src\",
 		\"partitions\": [{\"committedOffset\": $2, \"committedMetadata\": \"$3\"}]}]}" |
-		jq -e '.topics[0].partitions[0].errorCode == 0'
+		jq -ne 'input.topics[0].partitions[0].errorCode == 0'
 }
 
 # metadata GROUP: of its offset for src-0.

@@ -95,7 +95,7 @@ shows()
 	kavka groups reset "a$T" "z$T" -t "$T" --to-latest --execute
 	"$KAVKA_BIN" consumer "$T" --group "z$T" >/dev/null 2>&1 3>&- &
 	member=$!
-	is_assigned() { kavka groups describe "z$T" --json | jq -e '.offsets[5].consumerId'; }
+	is_assigned() { kavka groups describe "z$T" --json | jq -ne 'input.offsets[5].consumerId'; }
 	wait_for 60 is_assigned
 
 	typed groups list --timeout 60000
@@ -154,7 +154,7 @@ shows()
 			"consumer $T --group new${#json}$T --max-messages 1"; do
 			read -ra words <<<"$line $json"
 			at_terminal "${words[@]}"
-			grep -v '^Processed' <<<"$output" | jq -e .
+			grep -v '^Processed' <<<"$output" | jq -se 'length > 0'
 		done
 	done
 }

@@ -94,7 +94,7 @@ use_again()
 	on_day 183
 	for lesson in "${lessons[@]}"; do
 		output=$(kavka lab grade "$lesson" all --final --quiet --json)
-		jq -e '.status == "complete"' <<<"$output" || faults+=("$output")
+		jq -ne 'input.status == "complete"' <<<"$output" || faults+=("$output")
 	done
 	printf '%s\n' "${faults[@]}"
 	[ ${#faults[@]} = 0 ]
