@@ -27,6 +27,8 @@ MASKS = [
     (r"^\d\d:\d\d:\d\d", "TIME"),
     (r"\b[\d.]+[GT]\b", "FREE-SPACE"),
 ]
+# These members vary in the sweep, or look as if they did, but not on one undisturbed broker.
+CONSTANT = r"(?i)(coordinator|timeoutMs)$"
 # These print rows in the order of the broker's hash tables, or as partitions respond.
 UNORDERED = r"groups (--)?list|^consumer.*(-t a-@ -t|--include|rdkafka)"
 
@@ -50,17 +52,20 @@ def members(path, value):
 
 def facts(stream, text, varies):
     """One for each member of a JSON document or line, and for each other line. Of a member that
-    varies, only the type is kept."""
+    varies, only the type is kept; a time in epoch milliseconds is a type of its own."""
     try:
         document = json.loads(text)
     except ValueError:
         document = None
     if isinstance(document, dict | list):
+        if "\n" in text.strip():
+            yield f"{stream} (JSON on several lines)"
         for path, value in members(stream, document):
-            if any(re.search(pattern, path) for pattern in (verdict.VARYING, varies) if pattern):
-                yield f"{path} {type(value).__name__}"
-            else:
-                yield f"{path} {mask(json.dumps(value))}"
+            shown = mask(json.dumps(value))
+            is_varying = any(re.search(p, path) for p in (verdict.VARYING, varies) if p)
+            if is_varying and shown != "TIME" and not re.search(CONSTANT, path):
+                shown = type(value).__name__
+            yield f"{path} {shown}"
     elif "\n" in text:
         for line in text.removesuffix("\n").split("\n"):
             yield from facts(stream, line, varies)
@@ -70,14 +75,18 @@ def facts(stream, text, varies):
 
 class Outcome:
     def __init__(self, trial, status, out, err, effect, state, received):
-        self.received = received
+        self.status, self.received = status, received
         output = list(facts("out", out, trial.case.varies)) if out else []
         if re.search(UNORDERED, trial.case.line):
             output.sort()
+        if out and not out.endswith("\n"):
+            output.append("out (no final newline)")
         messages = mask(err).splitlines()
         # At a terminal, a script reads standard error along with the output.
         if trial.output == "pipe" or status != 0:
             messages = [line for line in messages if re.search(r"(?i)\bwarn", line)]
+        if status and not out and not err:
+            messages = ["(no message)"]
         self.facts = [
             f"status {status}",
             *output,
@@ -85,6 +94,10 @@ class Outcome:
             *(facts("effect", effect, "") if effect else []),
             *sorted(f"state {line}".rstrip() for line in mask(state).splitlines() if line),
         ]
+
+    def is_crash(self):
+        """By a signal, or with a sanitizer's status."""
+        return self.status is not None and not 0 <= self.status <= verdict.STATUS_MAX
 
 
 def changed_lines(old, new):

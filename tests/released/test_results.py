@@ -1,13 +1,18 @@
 #!/usr/bin/env python3
 """Broken if this fails: a break of released behavior passes unnoticed."""
 
+import sys
 import tempfile
 import unittest
 from pathlib import Path
+from types import SimpleNamespace
+
+sys.path += [str(Path(__file__).resolve().parents[1] / name) for name in ("support", "sweep")]
 
 import edits
 import results
 from intended import Intended
+from outcome import Outcome
 
 
 def edited(text, differences):
@@ -69,6 +74,33 @@ class IntendedDifferences(unittest.TestCase):
     def test_an_entry_covers_only_its_trials_and_patterns(self):
         self.assertEqual(self.intended.problems("b1", ["+out.n[] 1", "-err yz"]), ["-err yz"])
         self.assertEqual(self.intended.problems("ab", ["+out.n[] 1"]), ["+out.n[] 1"])
+
+
+def observed(out, status=0, err=""):
+    trial = SimpleNamespace(case=SimpleNamespace(line="", varies=""), output="pipe")
+    return Outcome(trial, status, out, err, "", "", {})
+
+
+class Outcomes(unittest.TestCase):
+    def test_masks_keep_what_breaks_a_script(self):
+        for old, new in [('{"a":1}\n', '{\n"a":1\n}\n'),
+                         ("a\n", "a"),
+                         ('{"timestamp":1790000000000}', '{"timestamp":1790000000}'),
+                         ('{"timeoutMs":60000}', '{"timeoutMs":60}')]:
+            with self.subTest(new):
+                self.assertNotEqual(observed(old).facts, observed(new).facts)
+
+    def test_times_and_ages_may_differ(self):
+        self.assertEqual(observed('{"timestamp":1790000000000,"ageMs":9}').facts,
+                         observed('{"timestamp":1790000000001,"ageMs":10}').facts)
+
+    def test_an_error_may_be_reworded_but_not_dropped(self):
+        self.assertEqual(observed("", 5, "a").facts, observed("", 5, "b").facts)
+        self.assertNotEqual(observed("", 5, "a").facts, observed("", 5).facts)
+
+    def test_signals_and_sanitizer_reports_are_crashes(self):
+        self.assertEqual([s for s in (None, -11, 0, 8, 99) if observed("", s).is_crash()],
+                         [-11, 99])
 
 
 unittest.main()

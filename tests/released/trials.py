@@ -39,6 +39,9 @@ class Trial:
     def __str__(self):
         return f"{self.user} {self.output}: {self.case.line.encode('unicode_escape').decode()}"
 
+    def as_other_user(self):
+        return dataclasses.replace(self, user="tenant" if self.user == "superuser" else "superuser")
+
 
 def with_text_forms(cases):
     for case in cases:
