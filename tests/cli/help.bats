@@ -64,6 +64,21 @@ best()
 	END
 }
 
+@test "help: the first result's line does what was asked" {
+	local question wanted
+
+	while IFS='|' read -r question wanted; do
+		run -0 kavka help --search "$question"
+		[[ $(best 1) == *"$wanted"* ]] || { show; return 1; }
+	done <<-END
+		recover a deleted topic|kavka restore
+		undo delete topic|kavka restore
+		connect from another host|--listen :9092
+		mutual tls|kavka broker server.properties
+		auto.create.topics.enable|kavka broker server.properties
+	END
+}
+
 @test "help: a command's name shows its help, unless --search is given" {
 	[ "$(kavka help consumer lag)" = "$(kavka help consumer)" ]
 	run -0 kavka help --search consumer lag

@@ -169,7 +169,7 @@ static void catalog_add_configs(struct catalog *cat)
 
 	defs = config_defs(CONFIG_RESOURCE_BROKER, &count);
 	for (const struct config_def *d = defs; d < defs + count; d++) {
-		const char *setter = "broker --override";
+		const char *setter = "broker server.properties --override";
 
 		if (d->flags & CONFIG_DYNAMIC_ONLY)
 			setter = "configs set --broker 1";

@@ -44,6 +44,7 @@ static const char synonyms[] =
 	"watch live: monitor follow\n"
 	"troubleshoot debug problem: diagnose\n"
 	"recover restore repair\n"
+	"undo undelete: recover restore\n"
 	/* Things */
 	"data event payload content: record value\n"
 	"broker server node\n"
