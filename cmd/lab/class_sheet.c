@@ -172,6 +172,10 @@ static int grade_from_records(struct grade *grade, const struct lab *lab, struct
 		rc = grade_student(grade, lab, &rubric, grade->student, BASIS_RECORDED, err);
 	else if (rc == 0)
 		rc = grade_count_passes(grade, lab, err);
+	/* With only transient steps, the passes that --step has recorded are the whole grade. */
+	for (unsigned i = 0; i < grade->step_count && rubric.graded_count == 0; i++)
+		if (grade->passed_at[i])
+			grade->results[i] = STEP_PASSED;
 	grade->lacks_rubric = true;
 	return rc;
 }

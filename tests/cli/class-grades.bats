@@ -210,6 +210,16 @@ ben,"Ben","1002",0,2'
 	[ "$(kavka lab grade --output gradebook | sed 1d)" = 'ann,"ann",2,1' ]
 }
 
+@test "grades: the gradebook has the passes of a lesson whose steps are all transient" {
+	class_of ann ben
+	step "topics list" "1 line with ^{prefix}t" "evidence: transient" | assign hw
+	kavka producer ann.t --value ham
+	sheet_is "ann=1 ben=0" hw --step 1
+	[ "$(kavka lab grade --output gradebook | sed 1d | xargs)" = "ann,ann,1 ben,ben,0" ]
+	kavka lab assign --remove hw
+	[ "$(kavka lab grade --output gradebook | sed 1d | xargs)" = "ann,ann,1 ben,ben,0" ]
+}
+
 @test "grades: a student's preview equals the final grade, gives reasons and records nothing" {
 	class_of ann ben
 	joins ann
