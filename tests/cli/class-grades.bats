@@ -239,11 +239,17 @@ ben,"Ben","1002",0,2'
 
 @test "grades: an assignment keeps its name when a release adds such a built-in lesson" {
 	class_of ann
-	ham_steps t | assign hw
-	sed -i s/^hw/troubleshooting/ state/kavka/labs/lab/assignments.properties
+	joins ann
 	ham_steps t | assign troubleshooting
+	[ "$(as ann lab lesson troubleshooting --step 1 --json | jq .steps)" = 2 ]
 	kavka producer ann.t --value ham
 	sheet_is ann=2 troubleshooting
+	kavka lab assign --remove troubleshooting
+	column_is() { [ "$(kavka lab grade --output gradebook | cut -d, -f 3 | xargs)" = "$1" ]; }
+	column_is "troubleshooting (recorded passes) 2"
+	kavka topics create ann.audit --config retention.ms=3600000 --wait
+	sheet_is ann=1 troubleshooting
+	column_is "troubleshooting (out of 4) 1"
 }
 
 @test "grades: assign notes the checks whose evidence expires" {
