@@ -262,7 +262,9 @@ int roster_merge(struct class_roster *roster, struct props *stored, struct run *
 	roster_match_rows(roster, stored, names, names->items, students);
 	roster_correct(roster, stored, names, students);
 	roster_match_rows(roster, stored, names, names->legacy_items, students);
-	roster_rename(roster, stored, names, students);
+	/* An untitled id may be a date of birth, which twins share like a parent's address. */
+	if (names->header)
+		roster_rename(roster, stored, names, students);
 	for (unsigned i = 0; i < names->count; i++) {
 		const struct student *student = students[i];
 

@@ -361,6 +361,12 @@ preview()
 	[ "$(statuses Anna,1041,a@x.test)" = "ana:unlisted bo:unlisted anna:new" ]
 }
 
+@test "class list: a date of birth and a parent's address rename nobody" {
+	class_of "Tim Lee,20080304,lee@x.test"
+	kavka lab up --students - <<<"Tom Lee,20080304,lee@x.test"
+	[ "$(kavka lab invite --json | jq .user | xargs)" = "timlee tomlee" ]
+}
+
 @test "class list: a row of totals is no student" {
 	local row
 
