@@ -1,6 +1,8 @@
 /* Why a group stands still or pauses. */
 #include "diagnosis/group_rules.h"
 
+#include "monitor/age.h"
+
 #include <ctype.h>
 #include <inttypes.h>
 
@@ -125,13 +127,20 @@ static const struct group_input *crash_input(const struct group_facts *g, size_t
 	return suspect;
 }
 
-/* Whether another partition stopped at about the same time, so that either may hold the record. */
-static bool crash_is_ambiguous(const struct group_facts *g, const struct group_input *suspect)
+/* Whether the member has also left a record of another partition unread. A consumer reads backlogs
+ * in any order, so their ages do not tell which one holds the record. */
+static bool crash_is_ambiguous(const struct group_facts *g, const struct group_input *suspect,
+			       const struct membership *m)
 {
-	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++)
-		if (in != suspect && in->age_ms > 0 &&
-		    imaxabs(suspect->age_ms - in->age_ms) < GROUP_PATIENCE_MS)
+	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++) {
+		if (in == suspect || !in->unread)
+			continue;
+
+		struct age age = age_of_peek(in->unread, g->timeline.to_ms);
+
+		if (age.has_unknown || age.known_ms > g->timeline.to_ms - m->joined_ms)
 			return true;
+	}
 	return false;
 }
 
@@ -160,9 +169,9 @@ void rule_crash_loop(const struct facts *facts, struct finding *f)
 		      cite_client(f, last->client_id, last->host));
 	evidence_int(f, "unchangedMs", unchanged_ms);
 	evidence_int(f, "departures", count);
-	if (partition_count > 1 && crash_is_ambiguous(g, in)) {
-		finding_advise(f, "the record may be in any stalled partition: see the "
-				  "application's log, and the records of that time");
+	if (crash_is_ambiguous(g, in, last)) {
+		finding_advise(f, "the record may be in any partition with a lag: see the "
+				  "application's log, and the oldest unread records");
 		finding_command(f, facts,
 				"consumer --topic %s -o @%" PRId64 " --until @%" PRId64
 				" -e --json",

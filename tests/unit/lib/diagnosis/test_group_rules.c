@@ -233,6 +233,12 @@ static void a_crash_that_stalls_several_partitions_skips_no_record(void **state 
 		join("b", s, s - 2);
 	assert_non_null(strstr(expect("crash-loop ").command, "kavka consumer --topic t "));
 	unread[1].timestamp = AGO(HOUR_S);
+	assert_non_null(strstr(expect("crash-loop ").command, "kavka consumer --topic t "));
+	inputs[0].at.committed = -1;
+	inputs[0].age_ms = 0;
+	assert_non_null(strstr(expect("crash-loop ").command, "kavka consumer --topic t "));
+	/* This record arrived after the last crash. */
+	unread[0].timestamp = AGO(3);
 	assert_non_null(strstr(expect("crash-loop ").command, "--topic t:1 --to-offset"));
 }
 
