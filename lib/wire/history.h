@@ -1,5 +1,6 @@
 /* The identifiers of the administrative changes and rebalance triggers that a kavka broker reports.
- * Scripts see them, so they never change. A client must accept unknown ones. */
+ * Scripts see them, so they never change. A client must accept unknown ones. A new one also
+ * needs its number on the wire, in activity.c. */
 #ifndef KAVKA_WIRE_HISTORY_H
 #define KAVKA_WIRE_HISTORY_H
 
