@@ -4,7 +4,7 @@
 #include "base/fault.h"
 #include "base/java_string.h"
 #include "base/os/libc.h"
-#include "base/say_event.h"
+#include "base/say.h"
 #include "metadata/tombstone.h"
 #include "wire/errors.h"
 

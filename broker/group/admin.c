@@ -2,7 +2,7 @@
 #include "group/share/group.h"
 
 #include "base/mem.h"
-#include "base/say_event.h"
+#include "base/say.h"
 
 #include <stdio.h>
 #include <strings.h>

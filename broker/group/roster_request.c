@@ -2,7 +2,7 @@
 #include "group/roster.h"
 
 #include "base/fault.h"
-#include "base/say_event.h"
+#include "base/say.h"
 #include "group/trigger.h"
 
 #define SAY_PLACE "broker/group"

@@ -2,7 +2,7 @@
 #include "base/blocking.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/say_event.h"
+#include "base/say.h"
 #include "log/cleaner.h"
 #include "log/disk_queue.h"
 #include "log/log_int.h"

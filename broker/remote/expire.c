@@ -3,7 +3,7 @@
 #include "remote/remote_int.h"
 
 #include "base/mem.h"
-#include "base/say_event.h"
+#include "base/say.h"
 #include "metadata/tombstone.h"
 
 #include <inttypes.h>

@@ -2,7 +2,7 @@
 #include "server/server_int.h"
 
 #include "base/mem.h"
-#include "base/say_event.h"
+#include "base/say.h"
 #include "config/config_translated.h"
 #include "group/group.h"
 #include "metadata/only_voter.h"

@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
-#include "tls/tls_expiry.h"
 
 #include <string.h>
 #include <strings.h>

@@ -1,7 +1,7 @@
 #include "shard/history.h"
 
 #include "base/mem.h"
-#include "base/say_event.h"
+#include "base/say.h"
 
 #include <stdio.h>
 

@@ -6,7 +6,6 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/guard/guard.h"
-#include "client/producer/txn_expiry.h"
 #include "json/write.h"
 #include "schema/record_id.h"
 

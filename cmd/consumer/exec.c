@@ -10,7 +10,6 @@
 #include "base/java_regex.h"
 #include "base/mem.h"
 #include "base/units.h"
-#include "client/consumer/poll_limit.h"
 #include "client/consumer/retention.h"
 #include "wire/topic_name.h"
 

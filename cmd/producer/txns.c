@@ -2,7 +2,6 @@
 #include "cmd/producer/producing.h"
 #include "cmd/producer/report.h"
 
-#include "client/producer/txn_expiry.h"
 #include "output/print.h"
 
 #include <inttypes.h>

@@ -3,7 +3,6 @@
 #include "clock.h"
 #include "map.h"
 #include "say_copy.h"
-#include "say_event.h"
 #include "say_hidden.h"
 #include "say_hook.h"
 #include "utf8.h"

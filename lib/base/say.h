@@ -49,4 +49,14 @@ void say_tick(int64_t now_ms);
 #define say_warn(...) say_line(SAY_WARN, SAY_PLACE, __VA_ARGS__)
 #define say_error(...) say_line(SAY_ERROR, SAY_PLACE, __VA_ARGS__)
 
+/* INFO lines for events that can come in thousands, such as the leader changes of a failover.
+ *
+ * Each kind is limited separately, so that a flood of one hides no other: SAY_EVENTS_MAX lines in
+ * SAY_WINDOW_MS, then one that counts the rest. Those are not formatted. Any thread may call. */
+#define SAY_EVENTS_MAX 200
+
+/* `kind` is a literal, such as "leader change", which the count of suppressed lines quotes. */
+#define say_event(kind, ...) say_event_line(kind, SAY_PLACE, __VA_ARGS__)
+void say_event_line(const char *kind, const char *place, const char *fmt, ...) PRINTF_LIKE(3, 4);
+
 #endif

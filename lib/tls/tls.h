@@ -121,4 +121,8 @@ void tls_session_accept_any(struct tls_session *s);
 void tls_peer_inspect(struct tls_session *s, const char *name, struct arena *arena,
 		      struct tls_peer *out);
 
+/* Gives the certificate that expires first in the chain of the default key, in `arena`. False: the
+ * context has no key. */
+bool tls_first_expiring(const struct tls_context *ctx, struct arena *arena, struct tls_cert *out);
+
 #endif

@@ -2,7 +2,6 @@
 #include "tls/tls_int.h"
 
 #include "base/openssl.h"
-#include "tls/tls_expiry.h"
 
 #include <string.h>
 #include <time.h>

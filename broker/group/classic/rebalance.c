@@ -3,7 +3,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
-#include "base/say_event.h"
+#include "base/say.h"
 #include "group/trigger.h"
 
 #define SAY_PLACE "broker/group"

@@ -2,7 +2,6 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/producer/txn_expiry.h"
 #include "client/transient.h"
 #include "cmd/connect/worker/topic_creation.h"
 #include "transfer/relay.h"

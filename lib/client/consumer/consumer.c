@@ -1,6 +1,5 @@
 #define SAY_PLACE "client/consumer"
 #include "client/consumer/consumer_int.h"
-#include "client/consumer/poll_limit.h"
 #include "client/guard/guard_int.h"
 
 #include "base/clock.h"

@@ -232,6 +232,9 @@ MUST_USE int consumer_resume_at(struct consumer *k, struct str topic, int32_t pa
 /* Moves the position back to a record that was handed out. Does nothing if the partition is gone,
  * or if its position is unknown or lower: after a truncation, or in a re-created topic. */
 void consumer_rewind(struct consumer *k, struct str topic, int32_t partition, int64_t offset);
+/* Replaces options.records_max, from the next batch on. Unlike a rewind, it discards nothing that
+ * was fetched. */
+void consumer_set_poll_limit(struct consumer *k, size_t records_max);
 /* Fetches an assigned partition only up to `end_offset`; later records may still be handed out. */
 void consumer_stop_at(struct consumer *k, struct str topic, int32_t partition, int64_t end_offset);
 MUST_USE int consumer_pause(struct consumer *k, struct str topic, int32_t partition,

@@ -145,7 +145,7 @@ struct txn {
 	struct arena arena; /* of the request, and of `parts` */
 	struct ppart **parts;
 	size_t part_count;
-	/* see txn_expiry.h */
+	/* see producer.h */
 	enum {
 		EXPIRY_NONE,
 		EXPIRY_DRAINING, /* the requests in flight */

@@ -10,7 +10,6 @@
  * uses a new epoch. Some errors, above all fencing, leave the producer unusable (`fatal`). */
 #define SAY_PLACE "client/txn"
 #include "client/producer/producer_int.h"
-#include "client/producer/txn_expiry.h"
 
 #include "base/mem.h"
 #include "base/say.h"

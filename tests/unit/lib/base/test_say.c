@@ -2,7 +2,6 @@
 #include "base/say.h"
 
 #include "base/buf.h"
-#include "base/say_event.h"
 #include "base/say_hidden.h"
 #include "base/utf8.h"
 

@@ -10,7 +10,6 @@
 #include "unit/lib/client/mock.h"
 
 #include "client/producer/producer.h"
-#include "client/producer/txn_expiry.h"
 
 struct fixture {
 	struct mock m;
