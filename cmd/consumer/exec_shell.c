@@ -107,6 +107,8 @@ int exec_shell_start(struct exec_shell *s, const char *command, struct str input
 		.stdio = {fd, STDOUT_FILENO, STDERR_FILENO},
 		.inherits_fds = true,
 		.group = SUBPROCESS_NEW_SESSION,
+		/* The shell may start its children before we run again. */
+		.shared_pid = s->guarded_pid,
 		.parent_death_signal = SIGKILL, /* until the guard knows of it */
 	};
 	struct subprocess child;
@@ -116,7 +118,8 @@ int exec_shell_start(struct exec_shell *s, const char *command, struct str input
 
 	int rc = subprocess_start(&child, &options, err);
 
-	*s->guarded_pid = child.pid;
+	if (rc < 0)
+		*s->guarded_pid = 0;
 	s->pid = child.pid;
 	s->was_terminated = false;
 	close(fd);

@@ -276,6 +276,8 @@ static void child_run(struct launch *l)
 		child_fail(l, "setpgid");
 	if (o->group == SUBPROCESS_NEW_SESSION && setsid() < 0)
 		child_fail(l, "setsid");
+	if (o->shared_pid)
+		*o->shared_pid = getpid();
 	if (o->dir && chdir(o->dir) < 0)
 		child_fail(l, o->dir);
 	if (o->user &&

@@ -72,6 +72,8 @@ struct subprocess_options {
 	const char *dir;                    /* the working directory; NULL: ours */
 	const struct subprocess_user *user; /* without other groups; needs root; NULL: ours */
 	enum subprocess_group group;
+	/* Shared memory, where the child stores its id before it executes; may be NULL. */
+	volatile pid_t *shared_pid;
 	/* Sent to the child when we exit, even by SIGKILL; 0: none. Linux sends it when the calling
 	 * thread exits, so that thread must outlive the child. */
 	int parent_death_signal;

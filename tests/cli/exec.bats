@@ -252,6 +252,16 @@ END
 	wait_for 60 is_gone child
 }
 
+@test "exec: SIGKILL while the command starts leaves no process behind" {
+	strace true 2>/dev/null || skip "needs strace"
+	numbers 1
+	# The delay lets the shell run before fork() has returned.
+	run -137 strace -o trace -e inject=clone:delay_exit=300000 "$KAVKA_BIN" consumer "$T" \
+		-b "$BROKER" -o beginning --exit \
+		--exec 'sleep 300 >&- 2>&- & echo $! >child; kill -KILL $PPID' 3>&-
+	wait_for 60 is_gone child
+}
+
 @test "exec: membership outlasts max.poll.interval.ms" {
 	numbers 1
 	run -0 each 'sleep 3; cat' --command-property max.poll.interval.ms=2000 \
