@@ -381,7 +381,7 @@ is_empty_group()
 	both_print žluť --value-format auto --jq 'objects | .a'
 	KAVKA_REGISTRY_URL='' consume --value-format auto --json -c 1 | grep 'no registry is configured'
 	[ "$(consume --value-format short --raw-on-error --json | jq .valueError | grep -c short)" = 3 ]
-	run -0 consume --json --truncate 7 --grep lu
+	run -0 --separate-stderr consume --json --truncate 7 --grep lu
 	[ "$(jq -c '[.value, .valueTruncated]' <<<"$output")" = '["{\"a\":\"",14]' ]
 	run -1 produce --input json <<<"$output"
 	run -2 consume --truncate 7

@@ -672,7 +672,8 @@ group_is()
 	[ "$(read_topic -e --grep 1 | xargs)" = "1 10" ]
 	[ "$(read_topic -e --grep 1 -o 5)" = 10 ]
 	[ "$(read_topic -e --tail 2 | xargs)" = "9 10" ]
-	run -0 read_topic -e --grep 1 --command-property auto.offset.reset=latest
+	run -0 --separate-stderr read_topic -e --grep 1 --command-property auto.offset.reset=latest
+	err_has "warning: starting at the end"
 	out ""
 }
 
