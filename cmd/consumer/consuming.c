@@ -158,7 +158,8 @@ static int consuming_print(struct consuming *k, const struct record_view *v, str
 	}
 	k->count++;
 	k->aborted_count += v->is_aborted;
-	scan_progress_yield(k);
+	if (k->progress.is_on)
+		scan_progress_yield(k);
 	for (int i = 0; i < count; i++)
 		if (decoding_print(&k->decoding, &results[i], err) < 0)
 			return consuming_bad(k, v, err);

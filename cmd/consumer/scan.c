@@ -92,7 +92,7 @@ void scan_progress_update(struct consuming *k)
 
 void scan_progress_yield(struct consuming *k)
 {
-	if (!k->progress.is_on || k->decoding.formatter.kind == FORMAT_NOTHING)
+	if (k->decoding.formatter.kind == FORMAT_NOTHING)
 		return;
 	if (k->is_output_piped) {
 		/* The reader may write to the terminal at any time from now on. */

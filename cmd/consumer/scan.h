@@ -16,7 +16,7 @@ size_t scan_finish(struct consuming *k);
 void scan_progress_start(struct consuming *k);
 /* Between polls. */
 void scan_progress_update(struct consuming *k);
-/* Before each record is printed: keeps the progress line out of the output. */
+/* Before each record is printed, if the progress line is on: keeps it out of the output. */
 void scan_progress_yield(struct consuming *k);
 
 /* Reports that Ctrl-C has left the result incomplete. */

@@ -296,9 +296,9 @@ int typing_line(struct producing *p, struct str *line, struct err *err)
 	}
 	for (;;) {
 		int rc = line_reader_next(&p->lines, line, err);
-		bool is_undelimited = rc == E_TOO_LARGE || (rc == 1 && line->len == p->lines.end);
 
-		if (p->lines.line_number == 1 && is_undelimited)
+		if (p->lines.line_number == 1 &&
+		    (rc == E_TOO_LARGE || (rc == 1 && line->len == p->lines.end)))
 			typing_check_crlf(p, (struct str){p->lines.data, p->lines.end});
 		if (rc == 1 && p->lines.line_number == 1)
 			typing_first_line(p, line);

@@ -176,13 +176,6 @@ int decoding_init(struct decoding *d, const struct decoding_options *options, st
 	return selector_new(&d->selector, &d->selection, err);
 }
 
-int decoding_print(struct decoding *d, const struct record_view *v, struct err *err)
-{
-	int rc = d->hint.run ? format_hint_check(&d->hint, &d->formatter, v, err) : 0;
-
-	return rc < 0 ? rc : formatter_print(&d->formatter, v, err);
-}
-
 int decoding_restart(struct decoding *d, struct err *err)
 {
 	selector_free(d->selector);

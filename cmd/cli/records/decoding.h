@@ -75,7 +75,13 @@ MUST_USE int decoding_init(struct decoding *d, const struct decoding_options *op
 void decoding_fini(struct decoding *d);
 
 /* formatter_print(), after the note of DECODING_AUTO_HINT if that is due. */
-MUST_USE int decoding_print(struct decoding *d, const struct record_view *v, struct err *err);
+MUST_USE static inline int decoding_print(struct decoding *d, const struct record_view *v,
+					  struct err *err)
+{
+	int rc = d->hint.run ? format_hint_check(&d->hint, &d->formatter, v, err) : 0;
+
+	return rc < 0 ? rc : formatter_print(&d->formatter, v, err);
+}
 
 /* Replaces the selector, which cannot run again once it was interrupted. */
 MUST_USE int decoding_restart(struct decoding *d, struct err *err);
