@@ -411,7 +411,8 @@ check_certificate()
 	strace -o /dev/null true || skip "needs strace"
 	ulimit -n 1024
 	node_format 1 kavka.shards=16
-	node_start 1
+	# LeakSanitizer fails under ptrace.
+	ASAN_OPTIONS=${ASAN_OPTIONS-}:detect_leaks=0 node_start 1
 	k topics create orders --partitions 32 --wait
 	seq -f %g:x 200 | k producer orders --property parse.key=true --property key.separator=:
 	strace -f -o syncs -e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_enter=50ms \
