@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 /* Anything older is not part of the incident. */
-#define RECENT_MS ((int64_t)15 * 60 * 1000)
+#define RECENT_MS (15 * MINUTE_MS)
 
 /* A client library retries a person's mistake several times within seconds. */
 #define CONTINUING_COUNT_MIN 5
@@ -373,7 +373,7 @@ static bool is_continuing_refusal(const struct node_activity_client *c,
 void rule_refused_records(const struct facts *facts, struct finding *f)
 {
 	struct error_case worst = worst_error(facts->broker, is_continuing_refusal);
-	enum severity severity = worst.error ? SEVERITY_WARN : SEVERITY_INFO;
+	enum severity severity = warn_if(worst.error);
 
 	/* An occasional refusal is a limit at work, but explains a topic's missing record. */
 	if (!worst.error && broker_facts_have_target(facts->broker))
@@ -441,7 +441,7 @@ void rule_topic_deleted(const struct facts *facts, struct finding *f)
 			return;
 		if (!event_is(e, ACTION_DELETE_TOPIC))
 			continue;
-		finding_state(f, b->is_topic_missing ? SEVERITY_WARN : SEVERITY_INFO, CAUSE_PROVEN,
+		finding_state(f, warn_if(b->is_topic_missing), CAUSE_PROVEN,
 			      quote_name(f, b->topic), "%s deleted the topic %s ago%s",
 			      cite_sender(f, &e->sender), quote_duration(f, e->age_ms),
 			      b->is_topic_missing ? "" : ", and it was created again");

@@ -13,6 +13,10 @@
 
 #include <stdbool.h>
 
+#define MINUTE_MS INT64_C(60000)
+#define HOUR_MS (60 * MINUTE_MS)
+#define DAY_MS (24 * HOUR_MS)
+
 #define FINDING_EVIDENCE_MAX 12
 
 struct facts {
@@ -78,6 +82,11 @@ extern const struct rule diagnosis_rules[];
 size_t diagnose(const struct facts *facts, struct arena *arena, struct finding **out);
 
 /* ---- For rules ------------------------------------------------------------------------------- */
+
+static inline enum severity warn_if(bool is_harmful)
+{
+	return is_harmful ? SEVERITY_WARN : SEVERITY_INFO;
+}
 
 /* The message quotes the evidence. The report adds whether the cause is proven or likely. */
 void finding_state(struct finding *f, enum severity severity, enum certainty certainty,

@@ -1,8 +1,7 @@
-/* Reads the facts that only a lag or an empty group gives reason to. */
+/* Reads the facts that are needed only for a lagging or empty group. */
 #include "diagnosis/group_facts.h"
 
 #include "client/admin/admin.h"
-#include "client/admin/admin_configs.h"
 #include "client/admin/admin_group.h"
 #include "monitor/age.h"
 #include "monitor/frequent_keys.h"
@@ -268,33 +267,6 @@ static void read_quotas(struct group_facts *g, struct inquiry *q)
 	}
 }
 
-/* NULL after a failure. A result with an error of its own has no configs. */
-static const struct describe_configs_response_result *configs_read(struct inquiry *q,
-								   const struct config_query *query,
-								   const char *what,
-								   const char *permission)
-{
-	struct describe_configs_response_result *results;
-	struct err err = {0};
-	int rc = admin_configs_read(q->client, query, q->arena, &results, &err);
-
-	for (size_t i = 0; rc == 0 && i < query->count; i++)
-		if (results[i].error_code)
-			admin_error(&err, results[i].error_code, results[i].error_message,
-				    "describing configs");
-	if (err.code)
-		inquiry_failed(q, what, &err, permission);
-	return rc == 0 ? results : NULL;
-}
-
-static const char *configs_text(struct inquiry *q, const struct describe_configs_response_result *r,
-				const char *key)
-{
-	struct str value = admin_configs_value(r, str_of(key));
-
-	return arena_printf(q->arena, "%.*s", STR(value));
-}
-
 static void read_offsets_retention(struct group_facts *g, struct inquiry *q)
 {
 	const struct str key = STR_LIT("offsets.retention.minutes");
@@ -304,25 +276,23 @@ static void read_offsets_retention(struct group_facts *g, struct inquiry *q)
 					   .count = 1,
 					   .keys = &key,
 					   .key_count = 1};
-	const struct describe_configs_response_result *r = configs_read(
+	const struct describe_configs_response_result *r = inquiry_configs(
 		q, &query, "when the offsets expire", "DescribeConfigs on the cluster");
 
 	if (r)
-		g->offsets_retention_ms =
-			GROUP_MINUTES((int32_t)strtol(configs_text(q, r, key.data), NULL, 10));
+		g->offsets_retention_ms = MINUTE_MS * (int32_t)inquiry_config_int(q, r, key.data);
 }
 
 static void retention_apply(struct group_facts *g, struct inquiry *q, const struct group_input *in,
 			    const struct describe_configs_response_result *configs)
 {
 	struct unread_expiry *e = &g->expiry;
-	int64_t retention_ms = strtoll(configs_text(q, configs, "retention.ms"), NULL, 10);
+	int64_t retention_ms = inquiry_config_int(q, configs, "retention.ms");
 
-	if (!strstr(configs_text(q, configs, "cleanup.policy"), "delete"))
+	if (!strstr(inquiry_config(q, configs, "cleanup.policy"), "delete"))
 		return;
 	if (in == g->sample.input)
-		g->sample.retention_bytes =
-			strtoll(configs_text(q, configs, "retention.bytes"), NULL, 10);
+		g->sample.retention_bytes = inquiry_config_int(q, configs, "retention.bytes");
 	if (retention_ms <= 0 || retention_ms - in->age_ms > retention_ms / EXPIRY_MARGIN_DIVISOR)
 		return;
 	if (!e->input || retention_ms - in->age_ms < e->retention_ms - e->input->age_ms)
@@ -344,8 +314,8 @@ static void read_retention(struct group_facts *g, struct inquiry *q)
 		    (query.count == 0 || !str_eq(in->topic, topics[query.count - 1])))
 			topics[query.count++] = in->topic;
 
-	const struct describe_configs_response_result *results =
-		configs_read(q, &query, "the retention", "DescribeConfigs on the group's topics");
+	const struct describe_configs_response_result *results = inquiry_configs(
+		q, &query, "the retention", "DescribeConfigs on the group's topics");
 
 	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++) {
 		const struct str *topic =
@@ -362,7 +332,7 @@ static void read_due(struct group_facts *g, struct inquiry *q)
 	struct unread_expiry *e = &g->expiry;
 	struct past_end *ends;
 
-	e->due_ms = MAX(2 * (e->retention_ms - e->input->age_ms), GROUP_MINUTES(1));
+	e->due_ms = MAX(2 * (e->retention_ms - e->input->age_ms), MINUTE_MS);
 
 	size_t count = topic_ends_read(g, q, e->input,
 				       g->timeline.to_ms + e->due_ms - e->retention_ms, &ends);

@@ -11,11 +11,11 @@
 #define KAVKA_DIAGNOSIS_GROUP_FACTS_H
 
 #include "client/admin/admin_group_view.h"
+#include "diagnosis/diagnosis.h"
 #include "diagnosis/inquiry.h"
 #include "monitor/lag.h"
 #include "monitor/timeline.h"
 
-#define GROUP_MINUTES(n) ((int64_t)(n)*60000)
 /* Four of the clients' default commit intervals. Nothing is concluded from a shorter time. */
 #define GROUP_PATIENCE_MS 20000
 /* Longer than the default session timeout, for which a dead member keeps its partitions. */
@@ -116,7 +116,7 @@ struct group_facts {
 	struct unread_expiry expiry;
 	const struct group_input *blocked; /* by `txn`; NULL: none */
 	struct open_txn txn;               /* its producer_id is -1 if it could not be described */
-	int64_t offsets_retention_ms;      /* 0: unknown, or the group has members */
+	int64_t offsets_retention_ms;      /* not positive: unknown, or the group has members */
 };
 
 void group_facts_init(struct group_facts *g, struct str id, struct arena *arena);
@@ -127,7 +127,7 @@ void group_history_read(struct group_facts *g, struct inquiry *q);
 /* Reads the view and the inputs into `arena`, and extends the timeline. False if that fails: see
  * `view.error`, then `lag_error`. */
 bool group_look(struct group_facts *g, struct inquiry *q, struct arena *arena);
-/* Reads what the last look gives reason to. */
+/* Reads the remaining facts, most of which are needed only for a lagging or empty group. */
 void group_facts_complete(struct group_facts *g, struct inquiry *q);
 
 /* ---- Progress, which is pure ----------------------------------------------------------------- */

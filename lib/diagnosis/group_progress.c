@@ -3,13 +3,14 @@
  * Between two commits every lag grows, so lags are compared only at the moments of commits. */
 #include "diagnosis/group_facts.h"
 
+#include "base/order.h"
 #include "monitor/age.h"
 
 #include <stdlib.h>
 
 /* Commits that are closer than this count as one. */
 #define COMMIT_RESOLUTION_MS 500
-#define RHYTHM_WINDOW_MS GROUP_MINUTES(60)
+#define RHYTHM_WINDOW_MS HOUR_MS
 #define RHYTHM_OUTLIER_INTERVALS_MIN 20
 #define OVERDUE_FACTOR 4
 #define TREND_STEP_MS_MIN 10000
@@ -18,7 +19,7 @@
 #define TREND_GROWTH_MIN 10
 #define TREND_LAG_SECONDS_MIN 5
 /* A group without members that commits less often is a periodic job. */
-#define ADVANCING_INTERVAL_MS_MAX GROUP_MINUTES(15)
+#define ADVANCING_INTERVAL_MS_MAX (15 * MINUTE_MS)
 
 ASSERT_TOPIC_PARTITION(struct group_input);
 
@@ -31,11 +32,9 @@ int64_t group_input_moved_ms(const struct group_facts *g, const struct group_inp
 
 /* ---- Commits --------------------------------------------------------------------------------- */
 
-static int newest_first(const void *left, const void *right)
+static int newest_first(const void *x, const void *y)
 {
-	int64_t a = *(const int64_t *)left, b = *(const int64_t *)right;
-
-	return (a < b) - (a > b);
+	return int64_order(y, x);
 }
 
 /* Gives the times at which any of its offsets has moved, newest first. */
@@ -113,7 +112,7 @@ static void assignee_time_commits(struct assignee *a, const struct timeline *t, 
 
 static int64_t assignee_silence_ms(const struct assignee *a, const struct group_facts *g)
 {
-	int64_t since_ms = MAX(g->timeline.from_ms, g->timeline.rebalanced_ms);
+	int64_t since_ms = timeline_stable_since_ms(&g->timeline);
 
 	if (!a->oldest || a->oldest->age_ms < GROUP_PATIENCE_MS)
 		return 0;

@@ -2,7 +2,6 @@
 #ifndef KAVKA_DIAGNOSIS_GROUP_RULES_H
 #define KAVKA_DIAGNOSIS_GROUP_RULES_H
 
-#include "diagnosis/diagnosis.h"
 #include "diagnosis/group_facts.h"
 
 /* The quota that explains the pace of this assignee; NULL: none. */
@@ -19,11 +18,6 @@ const char *quote_more(struct finding *f, size_t count, const char *noun);
 static inline const char *group_subject(struct finding *f, const struct group_facts *g)
 {
 	return str_dup(f->arena, g->view.id).data;
-}
-
-static inline enum severity warn_if(bool is_harmful)
-{
-	return is_harmful ? SEVERITY_WARN : SEVERITY_INFO;
 }
 
 #endif

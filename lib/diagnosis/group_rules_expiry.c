@@ -7,7 +7,7 @@
 
 #define RETENTION_BYTES_USE_MIN 0.8
 /* Under the default retention of a week, a nightly job never gets this close. */
-#define OFFSETS_MARGIN_MS GROUP_MINUTES(24 * 60)
+#define OFFSETS_MARGIN_MS DAY_MS
 
 static bool assignee_has_stopped(const struct group_facts *g, const struct assignee *a)
 {
@@ -37,8 +37,7 @@ static void judge_retention_ms(const struct facts *facts, struct finding *f)
 	/* A segment remains until its newest record has expired. */
 	finding_state(f, warn_if(has_stopped || rate > 0), CAUSE_LIKELY, group_subject(f, g),
 		      "retention may delete unread records of %s %s: the oldest is at %" PRId64
-		      "%% of "
-		      "the topic's retention.ms of %s%s",
+		      "%% of the topic's retention.ms of %s%s",
 		      cite_input(f, in), when, 100 * in->age_ms / e->retention_ms,
 		      quote_duration(f, e->retention_ms), pace);
 	evidence_int(f, "ageMs", in->age_ms);
@@ -88,7 +87,7 @@ static int64_t offsets_retained_since_ms(const struct group_facts *g)
 	int64_t since_ms = g->timeline.to_ms;
 
 	if (g->view.type == GROUP_CLASSIC && g->view.protocol.len > 0)
-		return MAX(g->timeline.rebalanced_ms, g->timeline.from_ms);
+		return timeline_stable_since_ms(&g->timeline);
 	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++) {
 		int64_t committed_ms = MAX(group_input_moved_ms(g, in), in->past->repeated_ms);
 
@@ -138,7 +137,7 @@ void rule_offsets_expiring(const struct facts *facts, struct finding *f)
 		      left_ms > 0 ? "within " : "at any time",
 		      left_ms > 0 ? quote_duration(f, left_ms) : "", basis,
 		      quote_duration(f, g->offsets_retention_ms - left_ms),
-		      g->offsets_retention_ms / GROUP_MINUTES(1));
+		      g->offsets_retention_ms / MINUTE_MS);
 	evidence_int(f, "remainingMs", MAX(left_ms, (int64_t)0));
 	evidence_int(f, "retentionMs", g->offsets_retention_ms);
 	finding_advise(f, "start a member, or save the offsets for groups reset --from-file");

@@ -314,8 +314,7 @@ static bool input_is_underserved(const struct group_facts *g, const struct group
 	if (in->assignee)
 		return in->assignee->trend.is_growing;
 	return in->age_ms >= GROUP_STALL_MS && str_is(g->view.state, "Stable") &&
-	       g->timeline.to_ms - MAX(g->timeline.rebalanced_ms, g->timeline.from_ms) >=
-		       GROUP_PATIENCE_MS;
+	       g->timeline.to_ms - timeline_stable_since_ms(&g->timeline) >= GROUP_PATIENCE_MS;
 }
 
 void rule_mixed_subscriptions(const struct facts *facts, struct finding *f)

@@ -10,17 +10,17 @@
 #define CRASH_LIFETIME_MS_MAX 100000
 #define CRASH_COUNT_MIN 2
 /* Kubernetes waits up to five minutes before it restarts a container. */
-#define RESTART_DELAY_MS_MAX GROUP_MINUTES(6)
+#define RESTART_DELAY_MS_MAX (6 * MINUTE_MS)
 #define REJOIN_COUNT_MIN 3
-#define REJOIN_WINDOW_MS GROUP_MINUTES(60)
+#define REJOIN_WINDOW_MS HOUR_MS
 /* A departure is recorded when the rebalance after it completes. */
 #define POLL_EARLY_MS 1000
 #define POLL_LATE_MS 15000
 /* If a member's rhythm is unknown: sinks that write files may commit only once an hour. */
-#define RARE_COMMIT_MS_MAX GROUP_MINUTES(120)
+#define RARE_COMMIT_MS_MAX (2 * HOUR_MS)
 #define RARE_COMMIT_RECORDS_MAX 1000
 /* Longer than a batch may take by default, and than Kafka's default transaction timeout. */
-#define LONG_WAIT_MS GROUP_MINUTES(5)
+#define LONG_WAIT_MS (5 * MINUTE_MS)
 
 static int64_t membership_duration_ms(const struct membership *m)
 {
@@ -391,7 +391,7 @@ void rule_never_committed(const struct facts *facts, struct finding *f)
 	const struct group_facts *g = facts->group;
 	const struct timeline *t = &g->timeline;
 	const struct group_input *in = uncommitted_input(g);
-	int64_t owned_ms = t->to_ms - MAX(t->from_ms, t->rebalanced_ms);
+	int64_t owned_ms = t->to_ms - timeline_stable_since_ms(t);
 
 	if (!in || !in->assignee || !in->assignee->member || in->is_blocked || !in->unread ||
 	    in->unread->found_count == 0 || assignee_is_polling(g, in->assignee) ||

@@ -2,6 +2,7 @@
 
 #include "client/admin/admin.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* A broker returns a whole batch however small the window, by default of up to this size. */
@@ -60,6 +61,39 @@ static void inquiry_read_failed(struct inquiry *q, const char *what, const struc
 				struct str topic)
 {
 	inquiry_failed(q, what, err, arena_printf(q->arena, "Read on topic %.*s", STR(topic)));
+}
+
+/* ---- Configs --------------------------------------------------------------------------------- */
+
+const struct describe_configs_response_result *inquiry_configs(struct inquiry *q,
+							       const struct config_query *query,
+							       const char *what,
+							       const char *permission)
+{
+	struct describe_configs_response_result *results;
+	struct err err = {0};
+	int rc = admin_configs_read(q->client, query, q->arena, &results, &err);
+
+	for (size_t i = 0; rc == 0 && i < query->count; i++)
+		if (results[i].error_code)
+			admin_error(&err, results[i].error_code, STR_NULL, "describing configs");
+	if (err.code)
+		inquiry_failed(q, what, &err, permission);
+	return rc == 0 ? results : NULL;
+}
+
+const char *inquiry_config(struct inquiry *q, const struct describe_configs_response_result *r,
+			   const char *key)
+{
+	struct str value = admin_configs_value(r, str_of(key));
+
+	return str_is_null(value) ? "-1" : str_dup(q->arena, value).data;
+}
+
+int64_t inquiry_config_int(struct inquiry *q, const struct describe_configs_response_result *r,
+			   const char *key)
+{
+	return strtoll(inquiry_config(q, r, key), NULL, 10);
 }
 
 /* ---- Records --------------------------------------------------------------------------------- */

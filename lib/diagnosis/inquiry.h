@@ -10,6 +10,7 @@
 #ifndef KAVKA_DIAGNOSIS_INQUIRY_H
 #define KAVKA_DIAGNOSIS_INQUIRY_H
 
+#include "client/admin/admin_configs.h"
 #include "client/admin/open_txn.h"
 #include "client/admin/peek.h"
 #include "monitor/timed_reader.h"
@@ -46,6 +47,17 @@ void inquiry_gap(struct inquiry *q, const char *what, const char *reason);
 /* For a failed request. `permission`, such as "Read on topic orders", explains a denial. */
 void inquiry_failed(struct inquiry *q, const char *what, const struct err *err,
 		    const char *permission);
+
+/* admin_configs_read(), or NULL. A result with an error has no configs, and also adds a gap. */
+const struct describe_configs_response_result *inquiry_configs(struct inquiry *q,
+							       const struct config_query *query,
+							       const char *what,
+							       const char *permission);
+/* Both give -1 if the result lacks the config. */
+const char *inquiry_config(struct inquiry *q, const struct describe_configs_response_result *r,
+			   const char *key);
+int64_t inquiry_config_int(struct inquiry *q, const struct describe_configs_response_result *r,
+			   const char *key);
 
 /* peek_run() with one fetch of at most `window_bytes` for each target. The caller sets that, the
  * targets, `mode`, `record_count` and `visit`. A target's `offset` is first raised to the start of

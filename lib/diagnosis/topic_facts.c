@@ -1,8 +1,8 @@
 #include "diagnosis/topic_facts.h"
 
 #include "base/clock.h"
+#include "base/order.h"
 #include "client/admin/admin.h"
-#include "client/admin/admin_configs.h"
 #include "client/admin/admin_log_dirs.h"
 
 #include <stdlib.h>
@@ -17,69 +17,43 @@
 #define WINDOW_RECORDS_MAX 2000
 #define KEY_BYTES_MAX 1024
 
-static void topic_failed(struct inquiry *q, const struct topic_facts *t, const char *what,
-			 const struct err *err, const char *operation)
+static const char *topic_permission(struct inquiry *q, const struct topic_facts *t,
+				    const char *operation)
 {
-	inquiry_failed(q, what, err,
-		       arena_printf(q->arena, "%s on topic %.*s", operation, STR(t->name)));
-}
-
-static int compare_numbers(int64_t a, int64_t b)
-{
-	return (a > b) - (a < b);
+	return arena_printf(q->arena, "%s on topic %.*s", operation, STR(t->name));
 }
 
 /* ---- Configs and sizes ----------------------------------------------------------------------- */
-
-/* "-1" if the broker does not report the config. */
-static const char *policy_text(struct arena *a, const struct describe_configs_response_result *r,
-			       const char *key)
-{
-	struct str value = admin_configs_value(r, str_of(key));
-
-	return str_is_null(value) ? "-1" : str_dup(a, value).data;
-}
-
-static int64_t policy_number(struct arena *a, const struct describe_configs_response_result *r,
-			     const char *key)
-{
-	return strtoll(policy_text(a, r, key), NULL, 10);
-}
 
 static void topic_read_policy(struct inquiry *q, struct topic_facts *t)
 {
 	const struct config_query query = {
 		.type = CONFIG_RESOURCE_TOPIC, .names = &t->name, .count = 1, .target = TO_ANY};
-	struct describe_configs_response_result *r;
-	struct arena *a = q->arena;
-	struct err err = {0};
-	int rc = admin_configs_read(q->client, &query, a, &r, &err);
+	const struct describe_configs_response_result *r =
+		inquiry_configs(q, &query, "the retention and compaction configs",
+				topic_permission(q, t, "DescribeConfigs"));
 
-	if (rc == 0 && r->error_code)
-		rc = admin_error(&err, r->error_code, STR_NULL, "describing configs");
-	if (rc < 0) {
-		topic_failed(q, t, "the retention and compaction configs", &err, "DescribeConfigs");
+	if (!r || r->error_code)
 		return;
-	}
 
-	const char *cleanup = policy_text(a, r, "cleanup.policy");
-	int64_t max_lag_ms = policy_number(a, r, "max.compaction.lag.ms");
+	const char *cleanup = inquiry_config(q, r, "cleanup.policy");
+	int64_t max_lag_ms = inquiry_config_int(q, r, "max.compaction.lag.ms");
 
 	t->policy = (struct topic_policy){
 		.is_known = strcmp(cleanup, "-1") != 0,
 		.deletes = strstr(cleanup, "delete") != NULL,
 		.compacts = strstr(cleanup, "compact") != NULL,
-		.is_tiered = strcmp(policy_text(a, r, "remote.storage.enable"), "true") == 0,
-		.retention_ms = policy_number(a, r, "retention.ms"),
-		.retention_bytes = policy_number(a, r, "retention.bytes"),
-		.roll_ms = policy_number(a, r, "segment.ms"),
-		.segment_bytes = policy_number(a, r, "segment.bytes"),
-		.min_compaction_lag_ms = policy_number(a, r, "min.compaction.lag.ms"),
+		.is_tiered = strcmp(inquiry_config(q, r, "remote.storage.enable"), "true") == 0,
+		.retention_ms = inquiry_config_int(q, r, "retention.ms"),
+		.retention_bytes = inquiry_config_int(q, r, "retention.bytes"),
+		.roll_ms = inquiry_config_int(q, r, "segment.ms"),
+		.segment_bytes = inquiry_config_int(q, r, "segment.bytes"),
+		.min_compaction_lag_ms = inquiry_config_int(q, r, "min.compaction.lag.ms"),
 		.max_compaction_lag_ms = max_lag_ms,
-		.min_dirty_ratio = strtod(policy_text(a, r, "min.cleanable.dirty.ratio"), NULL),
+		.min_dirty_ratio = strtod(inquiry_config(q, r, "min.cleanable.dirty.ratio"), NULL),
 	};
 	for (int32_t i = 0; i < r->configs_count; i++)
-		if (str_eq(r->configs[i].name, str_of("retention.ms")))
+		if (str_is(r->configs[i].name, "retention.ms"))
 			t->policy.has_own_retention =
 				r->configs[i].config_source == CONFIG_SOURCE_TOPIC;
 	if (t->policy.compacts && max_lag_ms > 0)
@@ -149,16 +123,18 @@ static struct lookup topic_look_up(struct inquiry *q, const struct topic_facts *
 			admin_error(&err, l.at[i].error, STR_NULL, "listing offsets");
 	}
 	if (err.code)
-		topic_failed(q, t, "all offsets and timestamps", &err, "Describe");
+		inquiry_failed(q, "all offsets and timestamps", &err,
+			       topic_permission(q, t, "Describe"));
 	return l;
 }
 
 static int log_length_order(const void *left, const void *right)
 {
 	const struct log_facts *a = left, *b = right;
-	int order = compare_numbers(log_facts_length(b), log_facts_length(a));
+	int64_t a_length = log_facts_length(a), b_length = log_facts_length(b);
+	int order = int64_order(&b_length, &a_length);
 
-	return order ? order : compare_numbers(a->partition, b->partition);
+	return order ? order : int32_order(&a->partition, &b->partition);
 }
 
 static void topic_read_logs(struct inquiry *q, struct topic_facts *t,
@@ -271,8 +247,8 @@ int sampled_key_order(const void *left, const void *right)
 	int order = str_cmp(a->key, b->key);
 
 	if (order == 0)
-		order = compare_numbers(a->partition, b->partition);
-	return order ? order : compare_numbers(a->offset, b->offset);
+		order = int32_order(&a->partition, &b->partition);
+	return order ? order : int64_order(&a->offset, &b->offset);
 }
 
 static void sample_visit(struct peek_target *target, const struct batch *b, const struct record *r)

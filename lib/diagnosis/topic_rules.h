@@ -5,10 +5,6 @@
 #include "diagnosis/diagnosis.h"
 #include "diagnosis/topic_facts.h"
 
-#define MINUTE_MS INT64_C(60000)
-#define HOUR_MS (60 * MINUTE_MS)
-#define DAY_MS (24 * HOUR_MS)
-
 /* How strongly a log shows a symptom; not at all if it is 0 or less. */
 typedef int64_t log_score_fn(const struct facts *facts, const struct log_facts *log);
 

@@ -67,8 +67,7 @@ void rule_transaction_blocks_log(const struct facts *facts, struct finding *f)
 	if (!str_is_null(txn->id))
 		owner = quote_name(f, txn->id);
 	finding_state(
-		f, transaction_is_abandoned(facts, log) ? SEVERITY_WARN : SEVERITY_INFO,
-		CAUSE_PROVEN, f->subject,
+		f, warn_if(transaction_is_abandoned(facts, log)), CAUSE_PROVEN, f->subject,
 		"the open transaction of %s, %s %s ago, stops %sread_committed consumers at "
 		"offset %" PRId64 ", %s before the end",
 		owner, has_start ? "begun" : "last written to",
@@ -114,7 +113,7 @@ void rule_producer_per_record(const struct facts *facts, struct finding *f)
 	bool is_frequent =
 		log->one_record_span_ms / log->one_record_producer_count < ONE_RECORD_INTERVAL_MS;
 
-	finding_state(f, is_frequent ? SEVERITY_WARN : SEVERITY_INFO, CAUSE_LIKELY, f->subject,
+	finding_state(f, warn_if(is_frequent), CAUSE_LIKELY, f->subject,
 		      "%s of %s producer ids wrote a single record: an application creates a "
 		      "producer for each record, and brokers keep every id in memory",
 		      quote_count(f, log->one_record_producer_count),
@@ -201,8 +200,8 @@ static void judge_partitioners(const struct topic_facts *t, const struct partiti
 				      key_partition(second->id, p.split->key, t->partition_count));
 		evidence_text(f, "key", p.split->key);
 	}
-	finding_state(f, is_harmless ? SEVERITY_INFO : SEVERITY_WARN,
-		      p.split ? CAUSE_PROVEN : CAUSE_LIKELY, quote_name(f, t->name),
+	finding_state(f, warn_if(!is_harmless), p.split ? CAUSE_PROVEN : CAUSE_LIKELY,
+		      quote_name(f, t->name),
 		      "producers use different partitioners: %s recent keys match only %s and %s "
 		      "only %s, %s",
 		      quote_count(f, p.only_first), first->name, quote_count(f, p.only_second),

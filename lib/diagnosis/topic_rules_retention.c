@@ -84,8 +84,7 @@ void rule_future_timestamp(const struct facts *facts, struct finding *f)
 
 	int64_t ahead_ms = log_future_ms(facts, log);
 
-	finding_state(f, ahead_ms > policy->retention_ms ? SEVERITY_WARN : SEVERITY_INFO,
-		      CAUSE_PROVEN, f->subject,
+	finding_state(f, warn_if(ahead_ms > policy->retention_ms), CAUSE_PROVEN, f->subject,
 		      "the timestamp at offset %" PRId64 " is %s in the future, so retention.ms "
 		      "deletes neither its segment nor a later one for %s",
 		      log->max_timestamp_offset, quote_duration(f, ahead_ms),
@@ -138,7 +137,7 @@ void rule_retention_active_segment(const struct facts *facts, struct finding *f)
 			 log->max_timestamp - log->first_timestamp <= policy->roll_ms;
 
 	finding_state(
-		f, is_excessive ? SEVERITY_WARN : SEVERITY_INFO, CAUSE_LIKELY, f->subject,
+		f, warn_if(is_excessive), CAUSE_LIKELY, f->subject,
 		"the oldest record is %s old under a retention of %s, because it shares %s "
 		"segment with newer ones; with segment.ms at %s, it remains for up to %s more",
 		quote_duration(f, age_ms), quote_duration(f, policy->retention_ms),
@@ -244,8 +243,7 @@ void rule_timestamps_in_seconds(const struct facts *facts, struct finding *f)
 	bool expires =
 		policy_expires(policy) && facts->now_ms - log->max_timestamp > policy->retention_ms;
 
-	finding_state(f, expires || !policy->is_known ? SEVERITY_WARN : SEVERITY_INFO, CAUSE_LIKELY,
-		      f->subject,
+	finding_state(f, warn_if(expires || !policy->is_known), CAUSE_LIKELY, f->subject,
 		      "the timestamps are in seconds: Kafka reads the highest, %" PRId64
 		      ", as January 1970%s",
 		      log->max_timestamp,

@@ -1,4 +1,4 @@
-/* Reads the optional details of a terminal view within one time budget.
+/* Reads the optional details of a terminal view or a diagnosis within one time budget.
  *
  *	timed_reader_init(&reader, client, 0);
  *	timed_reader_read(&reader, &state, STATE_GROUPS, 50);

@@ -71,6 +71,12 @@ void timeline_observe(struct timeline *t, const struct group_view *view, int64_t
 struct timeline_partition *timeline_partition(struct timeline *t, struct str topic,
 					      int32_t partition);
 
+/* Since when the members are known to be unchanged. */
+static inline int64_t timeline_stable_since_ms(const struct timeline *t)
+{
+	return MAX(t->from_ms, t->rebalanced_ms);
+}
+
 /* Does nothing if the series already has this offset at that time. */
 void offset_series_add(struct offset_series *s, struct arena *arena, int64_t at_ms, int64_t offset);
 /* -1 before the first point. */

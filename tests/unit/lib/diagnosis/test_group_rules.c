@@ -213,7 +213,7 @@ static void rejoining_is_not_repeated_rolling_restarts(void **state UNUSED)
 		join("b", s, s - 20);
 	assert_non_null(strstr(expect("rejoining-member ").message, "b at h"));
 	/* It is over. */
-	g.timeline.to_ms += GROUP_MINUTES(5);
+	g.timeline.to_ms += 5 * MINUTE_MS;
 	expect("");
 }
 
@@ -271,9 +271,9 @@ static void one_earlier_pause_hides_no_stall(void **state UNUSED)
 
 	struct offset_point *commits = inputs[1].past->commits.points;
 
-	commits[0].at_ms -= GROUP_MINUTES(60);
+	commits[0].at_ms -= HOUR_MS;
 	expect("stuck-member ");
-	commits[1].at_ms -= GROUP_MINUTES(2);
+	commits[1].at_ms -= 2 * MINUTE_MS;
 	expect("");
 }
 
@@ -388,8 +388,8 @@ static void a_quota_must_apply_and_be_reached(void **state UNUSED)
 static void unread_records_expire_unless_read_in_time(void **state UNUSED)
 {
 	play(0, catching_up);
-	g.expiry = (struct unread_expiry){inputs, GROUP_MINUTES(20 * 60 + 10), 6000,
-					  GROUP_MINUTES(20)};
+	g.expiry =
+		(struct unread_expiry){inputs, 20 * HOUR_MS + 10 * MINUTE_MS, 6000, 20 * MINUTE_MS};
 	expect("");
 	g.expiry.due_count = 600000;
 	assert_non_null(strstr(expect("unread-expiring ").message, "t-0 in 10m"));
@@ -405,7 +405,7 @@ static void unread_records_expire_unless_read_in_time(void **state UNUSED)
 static void offsets_of_a_nightly_job_do_not_expire(void **state UNUSED)
 {
 	g.view.member_count = 0;
-	g.offsets_retention_ms = GROUP_MINUTES(7 * 24 * 60);
+	g.offsets_retention_ms = 7 * DAY_MS;
 	g.timeline.from_ms = AGO(6 * DAY_S + 2 * HOUR_S);
 	g.timeline.rebalanced_ms = AGO(6 * DAY_S + HOUR_S);
 	assert_non_null(strstr(expect("offsets-expiring ").message, "within 23h"));
