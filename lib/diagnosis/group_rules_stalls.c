@@ -9,6 +9,10 @@
 /* A member that is killed at its first poll waits out its predecessor's session, then its own. */
 #define CRASH_LIFETIME_MS_MAX 100000
 #define CRASH_COUNT_MIN 2
+/* After so many commits of one record each, the application is taken to commit every record. */
+#define SINGLE_COMMITS_MIN 10
+/* The default of max.poll.records. */
+#define POLL_RECORDS 500
 /* Kubernetes waits up to five minutes before it restarts a container. */
 #define RESTART_DELAY_MS_MAX (6 * MINUTE_MS)
 #define REJOIN_COUNT_MIN 3
@@ -144,6 +148,18 @@ static bool crash_is_ambiguous(const struct group_facts *g, const struct group_i
 	return false;
 }
 
+/* Members that commit in batches may process many records after the commit before they crash. */
+static bool crash_is_at_commit(const struct group_input *in)
+{
+	const struct offset_series *commits = &in->past->commits;
+
+	if (in->at.end - in->unread->first_offset == 1)
+		return true;
+	return commits->count > SINGLE_COMMITS_MIN &&
+	       commits->points[commits->count - 1 - SINGLE_COMMITS_MIN].offset ==
+		       in->at.committed - SINGLE_COMMITS_MIN;
+}
+
 void rule_crash_loop(const struct facts *facts, struct finding *f)
 {
 	const struct group_facts *g = facts->group;
@@ -177,6 +193,14 @@ void rule_crash_loop(const struct facts *facts, struct finding *f)
 				" -e --json",
 				quote_word(f, in->topic), in->unread->timestamp,
 				in->unread->timestamp + GROUP_PATIENCE_MS);
+		return;
+	}
+	if (!crash_is_at_commit(in)) {
+		finding_advise(f, "fix the application, or skip the record with groups reset; find "
+				  "its offset in the application's log, or among the next records");
+		finding_command(f, facts,
+				"consumer --topic %s -p %d -o %" PRId64 " -n %d -e --json",
+				quote_word(f, in->topic), in->partition, offset, POLL_RECORDS);
 		return;
 	}
 	finding_advise(f, "confirm the offset in the application's log; to skip the record, stop "

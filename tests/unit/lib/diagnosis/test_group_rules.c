@@ -151,7 +151,22 @@ static void a_crash_loop_is_not_a_deployment(void **state UNUSED)
 	for (int s = 200; s > 0; s -= 50)
 		join("b", s, s - 2);
 	assert_string_equal(expect("crash-loop ").command,
-			    "kavka groups reset --group g --topic t:1 --to-offset 33601 --dry-run");
+			    "kavka consumer --topic t -p 1 -o 33600 -n 500 -e --json");
+}
+
+static void only_an_identified_record_is_skipped(void **state UNUSED)
+{
+	for (int batch = 1; batch <= 2; batch++) {
+		restart();
+		play(1, (struct traffic){0, 1, 1, batch, 240, 240});
+		for (int s = 200; s > 0; s -= 50)
+			join("b", s, s - 2);
+		assert_int_equal(strstr(expect("crash-loop ").command, "reset") != NULL,
+				 batch == 1);
+	}
+	inputs[1].at.end = inputs[1].at.committed + 1;
+	assert_string_equal(expect("crash-loop ").command,
+			    "kavka groups reset --group g --topic t:1 --to-offset 3361 --dry-run");
 }
 
 static void a_stuck_member_is_not_one_that_commits_rarely(void **state UNUSED)
@@ -231,15 +246,15 @@ static void a_crash_that_stalls_several_partitions_skips_no_record(void **state 
 	play(1, stopped);
 	for (int s = 200; s > 0; s -= 50)
 		join("b", s, s - 2);
-	assert_non_null(strstr(expect("crash-loop ").command, "kavka consumer --topic t "));
+	assert_non_null(strstr(expect("crash-loop ").command, "consumer --topic t -o @"));
 	unread[1].timestamp = AGO(HOUR_S);
-	assert_non_null(strstr(expect("crash-loop ").command, "kavka consumer --topic t "));
+	assert_non_null(strstr(expect("crash-loop ").command, "consumer --topic t -o @"));
 	inputs[0].at.committed = -1;
 	inputs[0].age_ms = 0;
-	assert_non_null(strstr(expect("crash-loop ").command, "kavka consumer --topic t "));
+	assert_non_null(strstr(expect("crash-loop ").command, "consumer --topic t -o @"));
 	/* This record arrived after the last crash. */
 	unread[0].timestamp = AGO(3);
-	assert_non_null(strstr(expect("crash-loop ").command, "--topic t:1 --to-offset"));
+	assert_non_null(strstr(expect("crash-loop ").command, "--topic t -p 1 "));
 }
 
 static void short_lived_members_that_progress_do_not_crash(void **state UNUSED)
@@ -457,6 +472,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_crash_loop_is_not_a_deployment),
+		TEST(only_an_identified_record_is_skipped),
 		TEST(a_stuck_member_is_not_one_that_commits_rarely),
 		TEST(a_stuck_member_is_not_one_that_restarts_or_drains),
 		TEST(a_short_timeline_proves_no_stall),
