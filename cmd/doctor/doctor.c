@@ -3,6 +3,7 @@
 #include "cmd/doctor/doctor_int.h"
 #include "cmd/cli/admin/undo.h"
 #include "cmd/cli/connection/denial_hint.h"
+#include "cmd/cli/terminal/progress.h"
 
 #include "base/clock.h"
 #include "base/host_port.h"
@@ -15,6 +16,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+
+/* Short enough to see a member that crashes at once. */
+#define OBSERVE_INTERVAL_MS_MIN 500
+#define OBSERVE_LOOKS_MAX 600
 
 static int doctor_run(struct run *run, void *args);
 
@@ -29,10 +34,11 @@ static const struct opt doctor_opts[] = {
 		 "retention, compaction and producers."},
 	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'g', .old = "G",
 	 .complete = COMPLETE_GROUP, .help = "Check this consumer group."},
-	{"observe", OPT_INT, AT(observe_ms), .arg = "duration", .needs = "group", .min = 1000,
-	 .max = 3600000, .unit = OPT_UNIT_MS, .flags = OPT_OWN,
-	 .summary = "First watch the group for this long, such as 60s",
-	 .help = "First watch the group's commits and members for this long, such as 60s."},
+	{"observe", OPT_INT, AT(observe_ms), .arg = "duration", .min = 1000, .max = 3600000,
+	 .unit = OPT_UNIT_MS, .flags = OPT_OWN,
+	 .summary = "First watch the group or clients for this long",
+	 .help = "First watch the group's commits and members for this long, such as 60s. Without "
+		 "--group and --topic, watch the clients' connections."},
 	{"probe", OPT_FLAG, AT(probe), .needs = "topic",
 	 .help = "Produce one record to the topic and consume it; the record remains in the "
 		 "topic."},
@@ -105,6 +111,22 @@ const char *doctor_ids(struct doctor *d, const int32_t *ids, int32_t count)
 	for (int32_t i = 0; i < count; i++)
 		text = arena_printf(&d->run->arena, "%s%s%d", text, i ? ", " : "", ids[i]);
 	return count > 0 ? text : "none";
+}
+
+void doctor_observe(struct doctor *d, doctor_look_fn *look, void *ctx)
+{
+	int64_t duration_ms = d->args->observe_ms, begun_ms = clock_mono_ms();
+	int64_t interval_ms = MAX(duration_ms / OBSERVE_LOOKS_MAX, OBSERVE_INTERVAL_MS_MIN);
+	struct progress progress;
+
+	progress_start(&progress, "observing", "seconds", duration_ms / 1000);
+	progress.is_countdown = true;
+	for (int64_t done_ms = 0; done_ms < duration_ms; done_ms = clock_mono_ms() - begun_ms) {
+		progress_at(&progress, done_ms / 1000);
+		if (!look(d, ctx, done_ms) || client_sleep(d->client, interval_ms) < 0)
+			break;
+	}
+	progress_end(&progress);
 }
 
 /* ---- The steps ---------------------------------------------------------------------------- */
@@ -195,6 +217,14 @@ static int doctor_client(struct doctor *d, struct err *err)
 	return rc < 0 ? rc : client_new(&d->client, d->config, &options, err);
 }
 
+static bool look_at_clients(struct doctor *d, void *ctx, int64_t elapsed_ms)
+{
+	struct broker_facts *facts = ctx;
+	int64_t due_ms = facts->observed_ms * (int64_t)facts->earlier_count / BROKER_EARLIER_LOOKS;
+
+	return elapsed_ms < due_ms || broker_facts_look(facts, &d->inquiry);
+}
+
 static void doctor_activity(struct doctor *d)
 {
 	struct broker_facts *facts = arena_zalloc(&d->run->arena, sizeof(*facts));
@@ -207,6 +237,10 @@ static void doctor_activity(struct doctor *d)
 	for (unsigned i = 0; i < d->broker_count; i++)
 		if (d->brokers[i].is_reachable)
 			ids[facts->broker_count++] = d->brokers[i].id;
+	if (!broker_facts_have_target(facts)) {
+		facts->observed_ms = d->args->observe_ms;
+		doctor_observe(d, look_at_clients, facts);
+	}
 	broker_facts_read(facts, &d->inquiry);
 	d->facts.broker = facts;
 }
@@ -291,6 +325,9 @@ static int doctor_run(struct run *run, void *data)
 
 	if (rc == 0 && args->settings && (has_bucket || args->topic || args->group))
 		rc = err_set(&err, E_USAGE, "--settings cannot be combined with a check");
+	if (rc == 0 && args->observe_ms && !args->group &&
+	    (args->topic || args->settings || has_bucket))
+		rc = err_set(&err, E_USAGE, "--observe applies only to --group or a whole cluster");
 	if (rc < 0)
 		return help_usage(run, &err);
 	output_for_reader(run, &args->output, &for_reader);

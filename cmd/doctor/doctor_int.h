@@ -130,6 +130,10 @@ const struct describe_configs_response_result *doctor_configs(struct doctor *d, 
 int64_t doctor_number(const struct describe_configs_response_result *r, const char *key,
 		      int64_t preset);
 
+/* Calls `look` repeatedly for the duration of --observe, or until it returns false. */
+typedef bool doctor_look_fn(struct doctor *d, void *ctx, int64_t elapsed_ms);
+void doctor_observe(struct doctor *d, doctor_look_fn *look, void *ctx);
+
 struct doctor_broker *doctor_broker(struct doctor *d, int32_t id);
 /* A remedy: the command that allows this user an operation. `option`: "--topic", "--group". */
 const char *doctor_allow(struct doctor *d, const char *operation, const char *option,

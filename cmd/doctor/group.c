@@ -1,17 +1,11 @@
 /* A consumer group: who coordinates it, what state it is in, how far behind it is. */
 #include "cmd/doctor/doctor_int.h"
 
-#include "cmd/cli/terminal/progress.h"
-
 #include "base/clock.h"
 #include "diagnosis/group_facts.h"
 #include "monitor/age.h"
 
 #include <inttypes.h>
-
-/* Short enough to see a member that crashes at once. */
-#define OBSERVE_INTERVAL_MS_MIN 500
-#define OBSERVE_LOOKS_MAX 600
 
 static const char *group_remedy(struct doctor *d, int code, const char *id)
 {
@@ -170,29 +164,18 @@ static void check_lag(struct doctor *d, const char *id, const struct group_facts
 }
 
 /* A look that fails leaves a gap in the timeline, unless waiting cannot help. */
-static void observe(struct doctor *d, struct group_facts *facts)
+static bool look_at_group(struct doctor *d, void *ctx, int64_t elapsed_ms UNUSED)
 {
-	int64_t duration_ms = d->args->observe_ms, begun_ms = clock_mono_ms();
-	int64_t interval_ms = MAX(duration_ms / OBSERVE_LOOKS_MAX, OBSERVE_INTERVAL_MS_MIN);
-	struct progress progress;
+	struct group_facts *facts = ctx;
 	struct arena scratch;
 
 	arena_init(&scratch);
-	progress_start(&progress, "observing", "seconds", duration_ms / 1000);
-	progress.is_countdown = true;
-	for (int64_t done_ms = 0; done_ms < duration_ms; done_ms = clock_mono_ms() - begun_ms) {
-		progress_at(&progress, done_ms / 1000);
-		group_look(facts, &d->inquiry, &scratch);
+	group_look(facts, &d->inquiry, &scratch);
 
-		int code = facts->view.error ? facts->view.error->kafka_error : 0;
+	int code = facts->view.error ? facts->view.error->kafka_error : 0;
 
-		if (code == KERR_GROUP_ID_NOT_FOUND || code == KERR_GROUP_AUTHORIZATION_FAILED ||
-		    client_sleep(d->client, interval_ms) < 0)
-			break;
-		arena_reset(&scratch);
-	}
-	progress_end(&progress);
 	arena_fini(&scratch);
+	return code != KERR_GROUP_ID_NOT_FOUND && code != KERR_GROUP_AUTHORIZATION_FAILED;
 }
 
 void doctor_group(struct doctor *d, const char *id)
@@ -204,7 +187,7 @@ void doctor_group(struct doctor *d, const char *id)
 	group_facts_init(facts, str_of(id), &d->run->arena);
 	facts->clock_skew_ms = d->clock_skew_ms;
 	group_history_read(facts, &d->inquiry);
-	observe(d, facts);
+	doctor_observe(d, look_at_group, facts);
 	if (group_look(facts, &d->inquiry, &d->run->arena)) {
 		group_facts_complete(facts, &d->inquiry);
 		d->facts.group = facts;

@@ -13,7 +13,7 @@ static void deletion_gap(struct inquiry *q, const struct node_activity_coverage 
 				 changes->dropped > 0 ? "only some" : "the", age));
 }
 
-void broker_facts_read(struct broker_facts *facts, struct inquiry *q)
+static struct cluster_activity activity_read(const struct broker_facts *facts, struct inquiry *q)
 {
 	struct str names[2];
 	struct activity_query query = {
@@ -38,10 +38,29 @@ void broker_facts_read(struct broker_facts *facts, struct inquiry *q)
 	struct cluster_activity read = cluster_activity_read(&q->reader.batch, &query, q->arena);
 
 	inquiry_end(q);
-	facts->activity = read.all;
-	/* On a cluster of other brokers, there is nothing to miss. */
-	if (fact_is_missing(&read.fact) && read.unsupported_count < facts->broker_count)
+	/* On a cluster of other brokers, there is nothing to miss, unless it was to be observed. */
+	if (fact_is_missing(&read.fact) &&
+	    (read.unsupported_count < facts->broker_count || facts->observed_ms > 0))
 		inquiry_failed(q, "the clients' activity", &read.fact.why, ACTIVITY_PERMISSIONS);
+	return read;
+}
+
+bool broker_facts_look(struct broker_facts *facts, struct inquiry *q)
+{
+	const struct cluster_activity read = activity_read(facts, q);
+
+	assert(facts->earlier_count < BROKER_EARLIER_LOOKS);
+	if (read.known_count == 0)
+		return false;
+	facts->earlier[facts->earlier_count++] = read.all;
+	return true;
+}
+
+void broker_facts_read(struct broker_facts *facts, struct inquiry *q)
+{
+	const struct cluster_activity read = activity_read(facts, q);
+
+	facts->activity = read.all;
 	if (read.fact.status == FACT_KNOWN && facts->is_topic_missing &&
 	    read.all.changes_count == 0)
 		deletion_gap(q, &read.all.changes_coverage);

@@ -4,6 +4,8 @@
 
 #include "cluster/activity.h"
 
+#define BROKER_EARLIER_LOOKS 3
+
 struct inquiry;
 
 struct broker_facts {
@@ -14,10 +16,16 @@ struct broker_facts {
 	size_t broker_count;
 
 	struct node_activity activity; /* merged, as cluster/activity.h describes */
+	/* Evenly spaced over the `observed_ms` before `activity`, oldest first. */
+	struct node_activity earlier[BROKER_EARLIER_LOOKS];
+	size_t earlier_count;
+	int64_t observed_ms; /* 0: there is only one look */
 };
 
 /* Reads `activity`; the caller has set the rest. Call it outside of inquiry_begin(). */
 void broker_facts_read(struct broker_facts *facts, struct inquiry *q);
+/* Before that, appends to `earlier`. Returns false if no broker reports its clients. */
+bool broker_facts_look(struct broker_facts *facts, struct inquiry *q);
 
 static inline bool broker_facts_have_target(const struct broker_facts *facts)
 {

@@ -25,6 +25,8 @@
 #define LEAK_CONNECTIONS_PER_BROKER_MIN 20
 /* A leak has stopped after a pause of a tenth of its age, but not within this minimum. */
 #define LEAK_PAUSE_MS_MIN ((int64_t)5000)
+/* Longer than the clients of one host take to start. */
+#define LEAK_OBSERVED_MINUTES_MIN 5
 
 static bool series_continues(const struct node_activity_series *s)
 {
@@ -95,20 +97,51 @@ static int application_order(const void *a, const void *b)
 	return activity_sender_order(&of_x, &of_y);
 }
 
-/* A fleet uses its connections, and a pool opens them together or closes them again. */
-static bool connections_leak(const struct node_activity_client *c, size_t broker_count)
+static int64_t application_connections(const struct node_activity *a,
+				       const struct node_activity_client *like)
+{
+	int64_t count = 0;
+
+	for (int32_t i = 0; i < a->clients_count; i++)
+		if (application_order(&a->clients[i], like) == 0)
+			count += a->clients[i].connections;
+	return count;
+}
+
+/* Restarts keep the number of connections, and a start raises it only for a while. */
+static bool application_keeps_growing(const struct broker_facts *b,
+				      const struct node_activity_client *like)
+{
+	int64_t later = application_connections(&b->activity, like);
+
+	for (size_t i = BROKER_EARLIER_LOOKS; i-- > 0;) {
+		int64_t count = application_connections(&b->earlier[i], like);
+
+		if (count >= later)
+			return false;
+		later = count;
+	}
+	return later >= LEAK_CONNECTIONS_MIN;
+}
+
+static bool connections_are_idle(const struct node_activity_client *c, size_t broker_count)
 {
 	int64_t open = c->connections;
+
+	return open >= LEAK_CONNECTIONS_MIN &&
+	       open >= LEAK_CONNECTIONS_PER_BROKER_MIN * (int64_t)broker_count &&
+	       c->unused_connections > open * 2 / 3;
+}
+
+/* A pool opens its connections together, or closes them again. Even a leaked client may close its
+ * bootstrap connection. Idle clients that are starting or restarting also pass this test. */
+static bool connections_may_leak(const struct node_activity_client *c)
+{
 	int64_t pause_ms_max = MAX(c->oldest_connection_ms / 10, LEAK_PAUSE_MS_MIN);
 
-	if (open < LEAK_CONNECTIONS_MIN ||
-	    open < LEAK_CONNECTIONS_PER_BROKER_MIN * (int64_t)broker_count)
-		return false;
-	if (c->newest_connection_ms > MIN(pause_ms_max, RECENT_MS))
-		return false;
-	/* Even a leaked client may close its bootstrap connection. */
-	return c->unused_connections > open * 2 / 3 && c->closed_connections <= 2 * open &&
-	       c->newest_connection_ms <= c->oldest_connection_ms / 2;
+	return c->newest_connection_ms <= MIN(pause_ms_max, RECENT_MS) &&
+	       c->newest_connection_ms <= c->oldest_connection_ms / 2 &&
+	       c->closed_connections <= 2 * (int64_t)c->connections;
 }
 
 /* Named after the client id with most of the connections, or else "producer-*". */
@@ -126,36 +159,85 @@ static struct node_activity_client application_sum(const struct node_activity_cl
 	return sum;
 }
 
-void rule_connection_leak(const struct facts *facts, struct finding *f)
-{
-	const struct broker_facts *b = facts->broker;
-	size_t count = (size_t)b->activity.clients_count;
-	struct node_activity_client worst = {0}, *rows;
+struct leak {
+	struct node_activity_client client; /* without connections: there is none */
+	int64_t growth;                     /* during the observation */
+	bool is_confirmed;
+};
 
-	if (broker_facts_have_target(b) || count == 0)
-		return;
-	rows = arena_memdup(f->arena, b->activity.clients, count * sizeof(*rows));
+/* `rows` are those of one application. */
+static struct leak leak_of(const struct broker_facts *b, const struct node_activity_client *rows,
+			   size_t count, struct arena *arena)
+{
+	struct leak leak = {.client = application_sum(rows, count, arena)};
+
+	if (!connections_are_idle(&leak.client, b->broker_count))
+		return (struct leak){0};
+	if (b->earlier_count == BROKER_EARLIER_LOOKS) {
+		leak.growth = application_connections(&b->activity, rows) -
+			      application_connections(b->earlier, rows);
+		/* Its new connections have only replaced others. */
+		if (leak.growth <= 0 && leak.client.newest_connection_ms < b->observed_ms)
+			return (struct leak){0};
+		leak.is_confirmed = b->observed_ms >= LEAK_OBSERVED_MINUTES_MIN * MINUTE_MS &&
+				    application_keeps_growing(b, rows);
+	}
+	return leak.is_confirmed || connections_may_leak(&leak.client) ? leak : (struct leak){0};
+}
+
+static struct leak worst_leak(const struct broker_facts *b, struct arena *arena)
+{
+	size_t count = (size_t)b->activity.clients_count;
+	struct node_activity_client *rows =
+		arena_memdup(arena, b->activity.clients, count * sizeof(*rows));
+	struct leak worst = {0};
+
 	qsort(rows, count, sizeof(*rows), application_order);
 	for (size_t first = 0, end = 0; first < count; first = end) {
 		while (end < count && application_order(&rows[first], &rows[end]) == 0)
 			end++;
 
-		struct node_activity_client sum =
-			application_sum(&rows[first], end - first, f->arena);
+		const struct leak leak = leak_of(b, &rows[first], end - first, arena);
 
-		if (connections_leak(&sum, b->broker_count) && sum.connections > worst.connections)
-			worst = sum;
+		if (leak.is_confirmed > worst.is_confirmed ||
+		    (leak.is_confirmed == worst.is_confirmed &&
+		     leak.client.connections > worst.client.connections))
+			worst = leak;
 	}
-	if (worst.connections == 0)
+	return worst;
+}
+
+void rule_connection_leak(const struct facts *facts, struct finding *f)
+{
+	const struct broker_facts *b = facts->broker;
+
+	if (broker_facts_have_target(b) || b->activity.clients_count == 0)
 		return;
-	finding_state(f, SEVERITY_WARN, CAUSE_LIKELY, sender_subject(f, &worst.sender),
-		      "%s leaks connections: it has accumulated %s in %s, and no longer uses %s",
-		      cite_sender(f, &worst.sender), quote_count(f, worst.connections),
-		      quote_duration(f, worst.oldest_connection_ms),
-		      quote_count(f, worst.unused_connections));
-	evidence_int(f, "connections", worst.connections);
-	evidence_int(f, "unusedConnections", worst.unused_connections);
+
+	const struct leak leak = worst_leak(b, f->arena);
+	const struct node_activity_client *c = &leak.client;
+	const char *growth = "";
+
+	if (c->connections == 0)
+		return;
+	if (leak.growth > 0) {
+		growth = arena_printf(f->arena, "; their number grew by %s in the last %s",
+				      quote_count(f, leak.growth),
+				      quote_duration(f, b->observed_ms));
+		evidence_int(f, "addedConnections", leak.growth);
+	}
+	finding_state(f, warn_if(leak.is_confirmed), CAUSE_LIKELY, sender_subject(f, &c->sender),
+		      "%s %s connections: it has accumulated %s in %s, of which %s are idle%s",
+		      cite_sender(f, &c->sender), leak.is_confirmed ? "leaks" : "may leak",
+		      quote_count(f, c->connections), quote_duration(f, c->oldest_connection_ms),
+		      quote_count(f, c->unused_connections), growth);
+	evidence_int(f, "connections", c->connections);
+	evidence_int(f, "unusedConnections", c->unused_connections);
 	finding_advise(f, "reuse one client in that application, or close each after use");
+	if (b->observed_ms < LEAK_OBSERVED_MINUTES_MIN * MINUTE_MS) {
+		finding_advise(f, "%s; to rule out a deployment", f->advice);
+		finding_command(f, facts, "doctor --observe %dm", LEAK_OBSERVED_MINUTES_MIN);
+	}
 }
 
 /* ---- Failing logins -------------------------------------------------------------------------- */

@@ -4,6 +4,7 @@
 #include "base/order.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_log_dirs.h"
+#include "diagnosis/diagnosis.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -208,11 +209,12 @@ static void topic_read_transactions(struct inquiry *q, struct topic_facts *t)
 	}
 }
 
-static void log_read_producers(struct inquiry *q, struct str topic, struct log_facts *log)
+static void log_read_producers(struct inquiry *q, const struct topic_facts *t,
+			       struct log_facts *log)
 {
 	const struct describe_producers_response_partition_response *r =
-		inquiry_producers(q, topic, log->partition);
-	int64_t first_ms = INT64_MAX, last_ms = 0;
+		inquiry_producers(q, t->name, log->partition);
+	bool has_write[HOUR_MS / MINUTE_MS] = {0};
 
 	if (!r)
 		return;
@@ -220,14 +222,17 @@ static void log_read_producers(struct inquiry *q, struct str topic, struct log_f
 	/* Sequence numbers restart with each epoch, so they count records only in the first. */
 	for (int32_t i = 0; i < r->active_producers_count; i++) {
 		int64_t timestamp = MAX(r->active_producers[i].last_timestamp, (int64_t)0);
+		int64_t age_ms = MAX(t->read_ms - timestamp, (int64_t)0);
 
 		if (r->active_producers[i].producer_epoch != 0 ||
 		    r->active_producers[i].last_sequence != 0)
 			continue;
-		first_ms = MIN(first_ms, timestamp);
-		last_ms = MAX(last_ms, timestamp);
 		log->one_record_producer_count++;
-		log->one_record_span_ms = last_ms - first_ms;
+		if (age_ms >= HOUR_MS)
+			continue;
+		log->one_record_recent_count++;
+		log->one_record_minute_count += !has_write[age_ms / MINUTE_MS];
+		has_write[age_ms / MINUTE_MS] = true;
 	}
 }
 
@@ -357,7 +362,7 @@ const struct topic_facts *topic_facts_read(struct inquiry *q,
 	if (may_read) {
 		topic_read_transactions(q, t);
 		for (size_t i = 0; i < MIN(t->log_count, (size_t)PRODUCER_LOGS_MAX); i++)
-			log_read_producers(q, t->name, &t->logs[i]);
+			log_read_producers(q, t, &t->logs[i]);
 		if (t->policy.compacts || t->partition_count > 1)
 			topic_read_keys(q, t);
 	} else {

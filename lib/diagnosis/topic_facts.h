@@ -27,7 +27,8 @@ struct log_facts {
 	const struct open_txn *txn;
 	int64_t producer_count;
 	int64_t one_record_producer_count;
-	int64_t one_record_span_ms; /* from the first to the last of their records */
+	/* Those of the last hour, and the number of its minutes in which any of them wrote. */
+	int64_t one_record_recent_count, one_record_minute_count;
 };
 
 struct sampled_key {

@@ -12,8 +12,10 @@
 
 #define ONE_RECORD_PRODUCERS_MIN 100
 #define ONE_RECORD_PRODUCERS_PERCENT 90
-/* A scheduled job starts at most once a minute. */
-#define ONE_RECORD_INTERVAL_MS (MINUTE_MS / 2)
+/* Within an hour: a scheduled job starts at most once a minute, and a fleet in a few bursts. */
+#define SCHEDULED_PRODUCERS_MAX 120
+#define FLEET_PRODUCERS_MAX 5000
+#define FLEET_START_MINUTES_MAX 30
 
 /* A partitioner is in use if the odds against its matches being chance are this high. */
 #define PARTITIONER_ODDS_MIN 1000
@@ -110,14 +112,16 @@ void rule_producer_per_record(const struct facts *facts, struct finding *f)
 	if (!log)
 		return;
 
-	bool is_frequent =
-		log->one_record_span_ms / log->one_record_producer_count < ONE_RECORD_INTERVAL_MS;
+	int64_t recent_count = log->one_record_recent_count;
+	bool is_leak = recent_count >= FLEET_PRODUCERS_MAX ||
+		       (recent_count > SCHEDULED_PRODUCERS_MAX &&
+			log->one_record_minute_count >= FLEET_START_MINUTES_MAX);
 
-	finding_state(f, warn_if(is_frequent), CAUSE_LIKELY, f->subject,
-		      "%s of %s producer ids wrote a single record: an application creates a "
+	finding_state(f, warn_if(is_leak), CAUSE_LIKELY, f->subject,
+		      "%s of %s producer ids wrote a single record: an application %s a "
 		      "producer for each record, and brokers keep every id in memory",
 		      quote_count(f, log->one_record_producer_count),
-		      quote_count(f, log->producer_count));
+		      quote_count(f, log->producer_count), is_leak ? "creates" : "may create");
 	finding_advise(f,
 		       "reuse one producer, or set enable.idempotence=false in short-lived ones");
 	evidence_int(f, "producers", log->producer_count);

@@ -227,6 +227,11 @@ is_seen_advancing()
 	is_seen_advancing
 }
 
+@test "doctor: --observe is refused where it would have no effect" {
+	run -2 doctor "$BROKER" --topic "$T" --observe 1s
+	out_has "--observe applies only to"
+}
+
 @test "doctor: an empty list of bootstrap servers is a problem" {
 	run --separate-stderr "$KAVKA_BIN" doctor --command-property bootstrap.servers=
 	expect 1

@@ -23,8 +23,7 @@ def start_producers(s, count):
     return producers
 
 
-@incident(OF_CLUSTER, "connection-leak", "till", **OF_BROKER)
-def client_leak(s):
+def leak_producers(s):
     s.create()
     leaked = start_producers(s, 110)
 
@@ -33,6 +32,17 @@ def client_leak(s):
         s.write(1, leaked[-1])
 
     s.repeat(1, leak)
+
+
+@incident(("--observe", "3s"), "connection-leak", "till .*grew by", is_info=True, is_short=True,
+          **OF_BROKER)
+def client_leak(s):
+    leak_producers(s)
+
+
+@incident(("--observe", "5m"), "connection-leak", "till", is_long=True, **OF_BROKER)
+def observed_leak(s):
+    leak_producers(s)
 
 
 @incident(OF_CLUSTER, "failing-login", "till .User:app.*invalid credentials", **OF_BROKER)
@@ -75,3 +85,15 @@ def client_fleet_behind_one_address(s):
     s.repeat(1, write_all)
     end = time.monotonic() + 10
     return lambda: time.monotonic() > end
+
+
+@healthy(OF_CLUSTER, is_kavka_only=True)
+def client_idle_fleet_starts_and_restarts(s):
+    def restart_one():
+        old.pop()
+        start_producers(s, 1)
+        return len(old) < 105
+
+    s.create()
+    old = start_producers(s, 110)
+    return restart_one

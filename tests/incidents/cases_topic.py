@@ -113,16 +113,24 @@ def topic_ok_added_partitions(s):
     return at_once
 
 
-def write_with_many_producers(s, records_each):
+def write_with_many_producers(s, records_each, interval_ms=20_000):
+    def write(i):
+        s.write(records_each, s.producer(enable_idempotence=True), timestamp=ago(i * interval_ms))
+
     s.create()
     with ThreadPoolExecutor(20) as pool:
-        list(pool.map(lambda _: s.write(records_each, s.producer(enable_idempotence=True)),
-                      range(120)))
+        list(pool.map(write, range(125)))
 
 
 @incident(OF_TOPIC, "producer-per-record", "of 12. producer ids")
 def topic_producer_per_record(s):
     write_with_many_producers(s, 1)
+
+
+@healthy(OF_TOPIC)
+def topic_ok_starting_fleet(s):
+    write_with_many_producers(s, 1, interval_ms=1000)
+    return at_once
 
 
 @healthy(OF_TOPIC)

@@ -119,6 +119,7 @@ more_incidents()
 	isolated "staged incidents, a consumer's ACLs" 200 \
 		tests/incidents/run --restricted 'group-*'
 	isolated "no warning in rolling restarts" 100 tests/incidents/run rolling-restarts
+	isolated "an observed connection leak" 100 tests/incidents/run observed-leak
 }
 
 # kavka's broker with the clients and tools of other projects.

@@ -99,7 +99,7 @@ static void test_a_leak_but_not_a_fleet_or_a_pool(void **state UNUSED)
 	c->oldest_connection_ms = 60000;
 	expect_silence(); /* all are in use */
 	c->unused_connections = 195;
-	expect("connection-leak", SEVERITY_WARN, "shop-2 (User:shop at h) leaks");
+	expect("connection-leak", SEVERITY_INFO, "shop-2 (User:shop at h) may leak");
 	c->newest_connection_ms = 55000;
 	expect_silence(); /* opened together */
 	c->newest_connection_ms = 10000;
@@ -112,6 +112,42 @@ static void test_a_leak_but_not_a_fleet_or_a_pool(void **state UNUSED)
 	expect_silence();
 }
 
+/* The client's connections at the earlier looks of five minutes. */
+static void observe(const char *client_id, int32_t first, int32_t second, int32_t third)
+{
+	const int32_t counts[BROKER_EARLIER_LOOKS] = {first, second, third};
+
+	broker.observed_ms = 5 * MINUTE_MS;
+	broker.earlier_count = BROKER_EARLIER_LOOKS;
+	for (size_t i = 0; i < BROKER_EARLIER_LOOKS; i++) {
+		struct node_activity_client *c = WIRE_NEW(&arena, node_activity_client);
+
+		c->sender = sender(client_id);
+		c->connections = counts[i];
+		broker.earlier[i] = (struct node_activity){.clients = c, .clients_count = 1};
+	}
+}
+
+static void test_a_leak_but_not_a_deployment_of_idle_clients(void **state UNUSED)
+{
+	struct node_activity_client *c = add_client("app");
+
+	c->connections = c->unused_connections = 200;
+	c->oldest_connection_ms = DAY_MS;
+	assert_string_equal(expect("connection-leak", SEVERITY_INFO, "may leak")->command,
+			    "kavka doctor --observe 5m");
+	observe("app", 200, 199, 200); /* restarts */
+	expect_silence();
+	observe("app", 100, 200, 200); /* the new instances start before the old ones stop */
+	expect("connection-leak", SEVERITY_INFO, "may leak");
+	observe("app", 20, 80, 140); /* a slow start */
+	expect("connection-leak", SEVERITY_INFO, "may leak");
+	observe("app", 170, 180, 190);
+	expect("connection-leak", SEVERITY_WARN, "grew by 30 in the last 5m");
+	broker.observed_ms = MINUTE_MS;
+	expect("connection-leak", SEVERITY_INFO, "may leak");
+}
+
 static void test_a_leak_of_numbered_clients_on_one_host(void **state UNUSED)
 {
 	for (int i = 0; i < ROWS_MAX; i++) {
@@ -120,6 +156,8 @@ static void test_a_leak_of_numbered_clients_on_one_host(void **state UNUSED)
 		c->connections = c->unused_connections = 1;
 		c->oldest_connection_ms = c->newest_connection_ms = (int64_t)i * 1000;
 	}
+	expect("connection-leak", SEVERITY_INFO, "producer-* ");
+	observe("producer-1", 110, 140, 170);
 	expect("connection-leak", SEVERITY_WARN, "producer-* ");
 	for (int i = 0; i < ROWS_MAX; i++)
 		activity->clients[i].sender.host = activity->clients[i].sender.client_id;
@@ -256,6 +294,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_a_leak_but_not_a_fleet_or_a_pool),
+		TEST(test_a_leak_but_not_a_deployment_of_idle_clients),
 		TEST(test_a_leak_of_numbered_clients_on_one_host),
 		TEST(test_a_failing_login_but_not_a_typo),
 		TEST(test_a_continuing_denial_but_not_a_probe),

@@ -238,10 +238,16 @@ static void a_producer_per_record_is_not_a_fleet(void **state UNUSED)
 	logs[0].producer_count = 1000;
 	logs[0].one_record_producer_count = 200;
 	assert_causes("");
-	logs[0].one_record_producer_count = 990;
-	assert_causes("producer-per-record!");
-	logs[0].one_record_span_ms = 990 * MINUTE_MS; /* a cron job */
+	logs[0].one_record_producer_count = logs[0].one_record_recent_count = 990;
+	logs[0].one_record_minute_count = 5; /* a deployment */
 	assert_causes("producer-per-record");
+	logs[0].one_record_minute_count = 60;
+	assert_causes("producer-per-record!");
+	logs[0].one_record_recent_count = 60; /* a cron job */
+	assert_causes("producer-per-record");
+	logs[0].one_record_recent_count = 9000;
+	logs[0].one_record_minute_count = 1;
+	assert_causes("producer-per-record!");
 }
 
 static void unkeyed_records_are_ordered_in_one_partition(void **state UNUSED)
