@@ -86,13 +86,25 @@ static int plan_read(struct planner *p, struct err *err)
 	return rc;
 }
 
+/* A hidden topic is planned as a new one, but may exist, and then needs no Create. */
+static void plan_waive_hidden(const struct spec_plan *plan, struct rights *rights)
+{
+	for (size_t i = 0; i < plan->change_count; i++) {
+		const struct spec_change *c = &plan->changes[i];
+
+		if (c->section == SPEC_TOPICS && c->action == SPEC_CREATE &&
+		    rights_verdict(rights, ACL_TOPIC, c->topic->name, ACL_DESCRIBE) == RIGHT_DENIED)
+			rights_waive(rights, ACL_TOPIC, c->topic->name, ACL_CREATE);
+	}
+}
+
 /* Creating a topic also requires Describe: without it, an existing topic may be hidden. */
 static int plan_check_rights(struct planner *p, struct err *err)
 {
 	const struct spec_plan *plan = p->plan;
 	struct rights rights;
 	struct arena arena;
-	int rc = 0;
+	int rc;
 
 	arena_init(&arena);
 	rights_init(&rights, &arena);
@@ -111,8 +123,11 @@ static int plan_check_rights(struct planner *p, struct err *err)
 				rights_need(&rights, ACL_TOPIC, change->topic->name, ACL_DESCRIBE);
 		}
 	}
-	if (rights.count > 0)
-		rc = rights_check(&rights, p->reader.client, err);
+	rc = rights_ask(&rights, p->reader.client, err);
+	if (rc == 0) {
+		plan_waive_hidden(plan, &rights);
+		rc = rights_enforce(&rights, p->reader.client, err);
+	}
 	arena_fini(&arena);
 	return rc;
 }

@@ -81,8 +81,8 @@ ROWS = [
     Row("topics analyze t@", "Read:t@"),
     Row("topics count t@", "Read:t@"),
     Row("delete-records -t t@ --before 1", "Delete:t@"),
-    # Without Describe, an existing topic looks like this one, and the denial names Create too.
-    Row("apply spec@.json --yes", "Describe:n@ Create:n@"),
+    Row("apply n@.json --yes", "Describe:n@ Create:n@"),
+    Row("apply t@.json --yes", "Describe:t@ AlterConfigs:t@"),
     Row("offsets t@", "Describe:t@"),
     Row("producer t@", "Write:t@", IDEMPOTENT),
     Row("producer t@ --timestamp 2020-01-01T00:00:00Z", "Write:t@", IDEMPOTENT),
@@ -187,8 +187,9 @@ def perform(cluster, suffix, row, rights):
                  "topics create last@ -p 1 --wait"):
         if line:
             cluster.kavka(line, suffix)
-    (cluster.directory / f"spec{suffix}.json").write_text(json.dumps({"version": 1, "topics": [
-        {"name": f"n{suffix}", "partitions": 1, "config": {"retention.ms": "9999999999"}}]}))
+    for name in f"n{suffix}", f"t{suffix}":
+        (cluster.directory / f"{name}.json").write_text(json.dumps({"version": 1, "topics": [
+            {"name": name, "partitions": 1, "config": {"retention.ms": "9999999999"}}]}))
     options, prefix = "--command-config client@", {}
     if FROM_OTHER in row.line:
         options = f"--to {cluster[1].address('USERS')} --to-config client@"

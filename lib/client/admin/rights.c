@@ -659,13 +659,27 @@ enum right_verdict rights_verdict(const struct rights *r, enum acl_resource type
 	return right->verdict;
 }
 
+void rights_waive(struct rights *r, enum acl_resource type, struct str name,
+		  enum acl_operation operation)
+{
+	struct right *right = rights_find(r, type, name, operation);
+
+	assert(right);
+	right->verdict = RIGHT_UNKNOWN;
+}
+
+int rights_enforce(struct rights *r, struct client *c, struct err *err)
+{
+	rights_keep_denied(r);
+	return r->count > 0 ? rights_report(r, c, r->arena, err) : 0;
+}
+
 int rights_check(struct rights *r, struct client *c, struct err *err)
 {
 	int rc = rights_ask(r, c, err);
 
-	rights_keep_denied(r);
-	if (rc == 0 && r->count > 0)
-		rc = rights_report(r, c, r->arena, err);
+	if (rc == 0)
+		rc = rights_enforce(r, c, err);
 	r->count = 0;
 	return rc;
 }

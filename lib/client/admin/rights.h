@@ -55,6 +55,11 @@ MUST_USE int rights_ask(struct rights *r, struct client *c, struct err *err);
 /* The right must be in the list. */
 enum right_verdict rights_verdict(const struct rights *r, enum acl_resource type, struct str name,
 				  enum acl_operation operation);
+/* Disregards the verdict of a right in the list. */
+void rights_waive(struct rights *r, enum acl_resource type, struct str name,
+		  enum acl_operation operation);
+/* After rights_ask(): fails as rights_check() does, without another request. */
+MUST_USE int rights_enforce(struct rights *r, struct client *c, struct err *err);
 
 /* The user name that a client with these configs has in ACLs, or "NAME" if only the broker knows
  * it (certificates, Kerberos, tokens). */
