@@ -131,8 +131,17 @@ rule_invalid_date()
 
 @test "arguments: milliseconds that are read as an offset cause a warning that names @" {
 	for_each_option rule_milliseconds
-	run -0 --separate-stderr k groups reset "$T" --topic "$T" --dry-run --to-offset "$ms"
-	err_has "write --to-datetime @$ms"
+	echo "$T,0,$ms" >time.csv
+	echo "$T,0,2" >offset.csv
+	for line in "groups reset $T --topic $T" "streams-reset $T --input-topics $T"; do
+		read -ra words <<<"$line --dry-run"
+		accepts --from-file=offset.csv
+		for option in --to-offset="$ms" --from-file=time.csv; do
+			given "$option"
+			expect 0
+			err_has "write --to-datetime @$ms"
+		done
+	done
 	run -0 --separate-stderr k topics count "$T" --until "$ms" --quiet
 	out 5
 	err_has "@$ms"
