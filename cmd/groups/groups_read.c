@@ -63,12 +63,19 @@ static bool list_warn_offline(const struct groups *g)
 	return count > 0;
 }
 
-/* The same for a user who may not describe the topic. `listed` is NULL if no group is, and then a
- * lookup might create the topic. */
-static bool list_probe_offline(const struct groups *g, const struct group_view *listed)
+/* The same for a user who may not describe the topic. If no group is listed, a lookup might create
+ * it. The probe's names extend the lowest id, since brokers list groups in any order. */
+static bool list_probe_offline(const struct groups *g, const struct group_view *listed,
+			       size_t count)
 {
+	const struct group_view *lowest = NULL;
 	struct err why = {0};
-	int rc = listed ? admin_groups_check_coordinators(g->client, listed->id, &why) : E_KAFKA;
+
+	for (size_t i = 0; i < count; i++)
+		if (!lowest || str_cmp(listed[i].id, lowest->id) < 0)
+			lowest = &listed[i];
+
+	int rc = lowest ? admin_groups_check_coordinators(g->client, lowest->id, &why) : E_KAFKA;
 
 	if (rc == E_KAFKA) {
 		output_note(g->run, "without Describe on %s, groups whose coordinator is offline "
@@ -97,7 +104,7 @@ int groups_list_checked(struct groups *g, unsigned types, struct group_view **ou
 
 	/* Brokers log each probe that they deny, which is too much for a mere listing. */
 	if (rc == 0 && is_hidden && changes_groups)
-		is_incomplete = list_probe_offline(g, *count > 0 ? *out : NULL);
+		is_incomplete = list_probe_offline(g, *out, *count);
 	if (is_incomplete && (changes_groups || g->args->topics.count > 0))
 		g->is_partial = true;
 	client_unwant_topic(g->client, STR_LIT(OFFSETS_TOPIC));

@@ -20,7 +20,7 @@ from world import SHARED_SUFFIX, Run, World, login
 HOUR_MS = 3600 * 1000
 TENANT = "acls add --allow-principal User:user"
 TENANT_TOPICS = "a- b- avro- orders pay new"
-# All that exist: a listing probes whichever group the broker happens to return first.
+# All that exist: the release probes whichever group the broker happens to return first.
 TENANT_GROUPS = "g- s- live audit billing new kavka console-consumer"
 # Lines that have a --timeout, refuse it, or give it another meaning.
 WITHOUT_TIMEOUT = r"--timeout|^(web|reassign|\S*producer) "
