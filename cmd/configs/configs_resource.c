@@ -30,7 +30,6 @@ const char *config_source_name(int8_t source)
 	return source > 0 && (size_t)source < ARRAY_LEN(names) ? names[source] : names[0];
 }
 
-/* An error of the broker. Of a kind of resource that it does not know it gives the number only. */
 /* ---- Which there are ---------------------------------------------------------------------- */
 
 struct names {

@@ -39,9 +39,9 @@ static void copies_take(struct copy *copies, size_t count, int32_t broker,
 	}
 }
 
-static void copies_read(struct copy *copies, size_t count, struct timed_reader *g)
+static void copies_read(struct copy *copies, size_t count, struct timed_reader *reader)
 {
-	struct arena *a = &g->batch.arena;
+	struct arena *a = &reader->batch.arena;
 	struct position *positions = arena_array(a, count + 1, sizeof(*positions));
 	struct str *names = arena_array(a, count + 1, sizeof(*names));
 
@@ -50,9 +50,10 @@ static void copies_read(struct copy *copies, size_t count, struct timed_reader *
 		positions[i] =
 			(struct position){.topic = names[i], .partition = copies[i].partition};
 	}
-	timed_reader_step(g, 100);
+	timed_reader_step(reader, 100);
 
-	struct cluster_state state = timed_reader_topics(g, names, names_sort_unique(names, count));
+	struct cluster_state state =
+		timed_reader_topics(reader, names, names_sort_unique(names, count));
 	const void *request = admin_log_dirs_request(a, positions, count);
 	struct call *calls;
 	size_t call_count = cluster_state_calls(&state, STATE_SIZES, &calls);
@@ -67,10 +68,10 @@ static void copies_read(struct copy *copies, size_t count, struct timed_reader *
 	}
 	for (size_t i = 0; i < call_count; i++) {
 		calls[i].request = request;
-		started[i] = admin_batch_add(&g->batch, calls[i]);
+		started[i] = admin_batch_add(&reader->batch, calls[i]);
 	}
 	for (size_t i = 0; i < call_count; i++)
-		if (timed_reader_await(g, started[i]))
+		if (timed_reader_await(reader, started[i]))
 			copies_take(copies, count, calls[i].target.node_id,
 				    fact_response(&state.facts.sizes, started[i]));
 }

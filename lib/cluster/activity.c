@@ -1,5 +1,6 @@
 #include "cluster/activity.h"
 
+#include "base/order.h"
 #include "client/admin/admin.h"
 #include "cluster/state.h"
 #include "output/escape.h"
@@ -71,11 +72,6 @@ struct cluster_activity cluster_activity_read(struct admin_batch *batch,
 
 /* ---- Ordering ------------------------------------------------------------------------------- */
 
-static int int_order(int64_t a, int64_t b)
-{
-	return (a > b) - (a < b);
-}
-
 int activity_sender_order(const void *a, const void *b)
 {
 	const struct node_activity_sender *x = a, *y = b;
@@ -100,14 +96,14 @@ static int error_age_order(const void *a, const void *b)
 {
 	const struct node_activity_error *x = a, *y = b;
 
-	return int_order(x->series.last_age_ms, y->series.last_age_ms);
+	return int64_order(&x->series.last_age_ms, &y->series.last_age_ms);
 }
 
 static int event_age_order(const void *a, const void *b)
 {
 	const struct node_activity_event *x = a, *y = b;
 
-	return int_order(x->age_ms, y->age_ms);
+	return int64_order(&x->age_ms, &y->age_ms);
 }
 
 static void sort(void *items, int32_t count, size_t size, int (*order)(const void *, const void *))

@@ -1,5 +1,6 @@
 #include "range/tail.h"
 
+#include "base/order.h"
 #include "client/admin/batch_deadline.h"
 #include "client/admin/peek.h"
 
@@ -62,13 +63,6 @@ static void sample_add(struct peek_target *t, const struct batch *b UNUSED, cons
 		s->timestamps[s->count++] = r->timestamp;
 }
 
-static int timestamp_order_newest_first(const void *left, const void *right)
-{
-	int64_t a = *(const int64_t *)left, b = *(const int64_t *)right;
-
-	return (a < b) - (a > b);
-}
-
 /* Sets `oldest_ms` to the lower bound, or to -1 if the sample has too few records. A partition that
  * cannot be read gets an `error`. */
 static int tail_sample(struct admin_batch *batch, bool read_committed, int64_t record_count,
@@ -113,8 +107,8 @@ static int tail_sample(struct admin_batch *batch, bool read_committed, int64_t r
 		return rc;
 	for (size_t i = 0; i < peek.count; i++)
 		owners[i].bounds->error = peek.targets[i].error;
-	qsort(sample.timestamps, sample.count, sizeof(int64_t), timestamp_order_newest_first);
-	*oldest_ms = sample.timestamps[record_count - 1];
+	qsort(sample.timestamps, sample.count, sizeof(int64_t), int64_order);
+	*oldest_ms = sample.timestamps[sample.count - (size_t)record_count];
 	return 0;
 }
 

@@ -122,10 +122,8 @@ static void owners_add_process(struct socket_owners *owners, size_t *cap, pid_t 
 		if (readlinkat(dirfd(dir), entry->d_name, target, sizeof(target) - 1) < 0 ||
 		    strncmp(target, SOCKET_LINK, strlen(SOCKET_LINK)) != 0)
 			continue;
-		if (owners->count == *cap) {
-			*cap = 2 * *cap + 1;
-			owners->items = xrealloc(owners->items, *cap * sizeof(*owners->items));
-		}
+		owners->items =
+			grow_array(owners->items, owners->count, cap, sizeof(*owners->items));
 		owners->items[owners->count++] = (struct owned_socket){
 			.row.inode = strtoull(target + strlen(SOCKET_LINK), NULL, 10),
 			.owner = owner,
