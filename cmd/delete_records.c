@@ -17,7 +17,7 @@
 #include "client/admin/admin_configs.h"
 #include "client/denials.h"
 #include "range/bounds.h"
-#include "client/partition_index.h"
+#include "client/metadata_reuse.h"
 #include "json/load.h"
 #include "output/json_out.h"
 #include "output/print.h"
@@ -293,13 +293,13 @@ static int before_check_zone(struct run *run, const char *text, struct client *c
 }
 
 static int topics_read(struct run *run, const struct delete_records_args *args, struct client *c,
-		       struct position **out, size_t *count, struct err *err)
+		       struct position **out, size_t *count,
+		       struct metadata_index *index, struct err *err)
 {
 	struct arena *a = &run->arena;
 	struct str *names = arena_array(a, args->topics.count, sizeof(*names));
 	long *wanted = arena_array(a, args->topics.count, sizeof(*wanted));
 	struct metadata_response *metadata;
-	struct metadata_index index;
 	struct place before;
 	size_t max = 0, found = 0;
 	int rc;
@@ -328,23 +328,24 @@ static int topics_read(struct run *run, const struct delete_records_args *args, 
 	}
 	if (rc < 0)
 		return rc;
-	index = metadata_index_of(a, metadata);
+	client_reuse_metadata(c, metadata);
+	*index = metadata_index_of(a, metadata);
 	for (unsigned i = 0; i < args->topics.count; i++) {
-		const struct metadata_response_topic *t = metadata_index_topic(&index, names[i]);
+		const struct metadata_response_topic *t = metadata_index_topic(index, names[i]);
 
 		if (!t)
 			return err_set(err, E_MALFORMED, "the response lacks topic '%.*s'",
 				       STR(names[i]));
 		if (wanted[i] > INT32_MAX ||
 		    (wanted[i] >= 0 &&
-		     !metadata_index_partition(&index, names[i], (int32_t)wanted[i])))
+		     !metadata_index_partition(index, names[i], (int32_t)wanted[i])))
 			return err_set(err, E_NOT_FOUND, "topic %.*s has no partition %ld",
 				       STR(names[i]), wanted[i]);
 		max += wanted[i] < 0 ? (size_t)t->partitions_count : 1;
 	}
 	*out = arena_array(a, max + 1, sizeof(**out));
 	for (unsigned i = 0; i < args->topics.count; i++) {
-		const struct metadata_response_topic *t = metadata_index_topic(&index, names[i]);
+		const struct metadata_response_topic *t = metadata_index_topic(index, names[i]);
 
 		for (int32_t p = 0; p < (wanted[i] < 0 ? t->partitions_count : 1); p++)
 			(*out)[found++] = (struct position){
@@ -380,6 +381,7 @@ struct deletion {
 	struct position *items;   /* sorted */
 	struct outcome *outcomes; /* of each item */
 	size_t count;
+	struct metadata_index topics; /* of --topic; zeroed for a file */
 	enum output_format format;
 	struct grid grid;
 };
@@ -741,7 +743,8 @@ static int delete_records_failure(const struct run *run, const struct err *err)
 
 static int delete_warn(const struct deletion *d, struct err *err)
 {
-	struct proposal proposal = {.arena = &d->run->arena};
+	struct proposal proposal = {.arena = &d->run->arena,
+				    .metadata = d->topics.response ? &d->topics : NULL};
 
 	for (const struct position *at = d->items; at < d->items + d->count; at++) {
 		/* Nothing is deleted from these. */
@@ -816,7 +819,7 @@ static int delete_records_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = connect_admin(&connection, &args->cluster, &err);
 	if (rc == 0 && !args->file)
-		rc = topics_read(run, args, connection.client, &d.items, &d.count, &err);
+		rc = topics_read(run, args, connection.client, &d.items, &d.count, &d.topics, &err);
 	if (rc == 0 && is_purge)
 		rc = delete_warn(&d, &err);
 	if (rc == 0 && is_purge)

@@ -10,6 +10,7 @@
 #include "client/admin/admin_log_dirs.h"
 #include "client/admin/identity.h"
 #include "client/denials.h"
+#include "client/metadata_reuse.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -160,14 +161,13 @@ static int brokers_find(struct log_dirs *d, struct client *c, const char *list, 
 
 	if (rc < 0)
 		return rc;
-	/* The client needs the brokers' addresses next: both requests share a round trip. */
-	client_refresh(c);
 	denials_begin_probe(); /* the sizes need no right on the topics */
 	rc = admin_metadata(c, d->topics, d->topic_count, a, &metadata, err);
 	denials_end_probe();
 	if (rc < 0)
 		return rc;
 	d->metadata = metadata;
+	client_reuse_metadata(c, metadata);
 	id_count = (size_t)metadata->brokers_count;
 	ids = arena_array(a, id_count + 1, sizeof(*ids));
 	for (size_t i = 0; i < id_count; i++)

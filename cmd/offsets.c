@@ -8,6 +8,7 @@
 #include "base/java_string.h"
 #include "base/mem.h"
 #include "client/admin/admin.h"
+#include "client/metadata_reuse.h"
 #include "output/json_out.h"
 #include "output/print.h"
 #include "pattern/filter.h"
@@ -400,6 +401,8 @@ static int offsets_select(struct offsets *o, const struct wanted *w, struct posi
 
 	if (rc < 0)
 		return rc;
+	client_reuse_metadata(o->client,
+			      metadata_index_select(&set.metadata, set.names, set.count));
 	items = arena_array(&o->run->arena, set.metadata.partitions.count + 1, sizeof(*items));
 	for (size_t t = 0; t < set.count; t++) {
 		const struct metadata_response_topic *topic =

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_group.h"
+#include "client/metadata_reuse.h"
 #include "output/print.h"
 #include "wire/errors.h"
 
@@ -142,6 +143,8 @@ static int topics_check(struct consuming *k, struct err *err)
 	k->awaited_topics = arena_array(&k->run->arena, r->topics_count, sizeof(struct str));
 	for (int32_t i = 0; rc == 0 && i < r->topics_count; i++)
 		rc = topic_check(k, r->topics[i].name, r->topics[i].error_code, err);
+	if (rc == 0 && k->plan.assigns && k->args->topic_count > 0 && k->awaited_count == 0)
+		client_reuse_metadata(k->connection.client, r);
 	return rc;
 }
 
@@ -155,6 +158,8 @@ static int topics_wait(struct consuming *k, struct err *err)
 
 	for (size_t i = 0; i < k->args->topic_count; i++)
 		client_want_topic(c, k->args->topics[i], creates);
+	if (topics_are_ready(k))
+		return 0;
 	for (;;) {
 		rc = client_refresh_wait(c, err);
 		if (rc < 0 || topics_are_ready(k))

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/units.h"
 #include "client/admin/admin.h"
-#include "client/partition_index.h"
+#include "client/metadata_reuse.h"
 #include "output/print.h"
 #include "range/bounds.h"
 
@@ -53,19 +53,17 @@ static int topic_arg_parse(struct groups *g, const char *text, struct str *topic
 	}
 }
 
-/* The client caches the leaders in the same round trip, for the ListOffsets that follow. */
 static int topics_read(struct groups *g, const struct str *names, size_t count,
 		       struct metadata_index *out, struct err *err)
 {
 	struct metadata_response *metadata;
-	int rc;
+	int rc = admin_metadata(g->client, names, count, g->arena, &metadata, err);
 
-	for (size_t i = 0; i < count; i++)
-		client_want_topic(g->client, names[i], false);
-	rc = admin_metadata(g->client, names, count, g->arena, &metadata, err);
-	if (rc == 0)
-		*out = metadata_index_of(g->arena, metadata);
-	return rc;
+	if (rc < 0)
+		return rc;
+	client_reuse_metadata(g->client, metadata);
+	*out = metadata_index_of(g->arena, metadata);
+	return 0;
 }
 
 int groups_topic_args(struct groups *g, struct position **out, size_t *count,

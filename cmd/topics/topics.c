@@ -480,9 +480,6 @@ static int topics_run(struct run *run, void *data)
 	if (rc < 0)
 		return args->cluster.zookeeper ? help_failure(run, &err) : topics_failure(&t, &err);
 	t.client = connection.client;
-	/* The brokers' addresses, in the same round trip as the topics. */
-	if (args->sizes || args->activity || args->idle)
-		client_refresh(t.client);
 	admin_batch_init(&t.batch, t.client, !t.policy.requires_complete_results);
 	rc = run->verb->act(&t, &err);
 	if (t.unmatched && !t.policy.omits_advice)

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin/admin_group.h"
+#include "client/metadata_reuse.h"
 #include "cluster/state.h"
 #include "monitor/age.h"
 #include "monitor/last_write.h"
@@ -119,9 +120,9 @@ static int activity_read(struct activity *a, struct err *err)
 	struct topics *t = a->t;
 	struct topic_sizes *sizes = topics_sizes_start(t, a->names->items, a->names->count);
 
-	/* The leaders are looked up while the groups are read. */
+	client_reuse_metadata(
+		t->client, metadata_index_select(&t->metadata, a->names->items, a->names->count));
 	for (size_t i = 0; i < a->names->count; i++) {
-		client_want_topic(t->client, a->names->items[i], false);
 		a->writes[i] = (struct last_write){
 			.topic = metadata_index_topic(&t->metadata, a->names->items[i]),
 			.status = LAST_WRITE_UNAVAILABLE,

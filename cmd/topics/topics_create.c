@@ -412,7 +412,7 @@ static int alter_validate(struct topics *t, const struct topic_names *names, str
 int topics_alter(struct topics *t, struct err *err)
 {
 	struct create_partitions_response *response;
-	struct proposal proposal = {.arena = t->arena};
+	struct proposal proposal = {.arena = t->arena, .metadata = &t->metadata};
 	struct topic_names names;
 	int rc = topics_match(t, &names, NULL, err);
 
@@ -487,7 +487,8 @@ int topics_alter_configs(struct topics *t, struct err *err)
 	const struct entities entities = {.types = {entity_type_find("topics")}, .type_count = 1};
 	struct config_alter alter = {t->run, t->client, t->arena, &t->args->cluster, &entities,
 				     .is_dry_run = t->args->dry_run, .to_controller = true,
-				     .done = alter_configs_done, .ctx = t};
+				     .done = alter_configs_done, .ctx = t,
+				     .metadata = &t->metadata};
 	struct changes changes = {0};
 	struct topic_names names;
 	int rc = topics_match(t, &names, NULL, err);

@@ -102,7 +102,7 @@ static int delete_ask(struct topics *t, const struct topic_names *names, struct 
 
 static int delete_warn_risks(struct topics *t, const struct topic_names *names, struct err *err)
 {
-	struct proposal proposal = {.arena = t->arena};
+	struct proposal proposal = {.arena = t->arena, .metadata = &t->metadata};
 
 	for (size_t i = 0; i < names->count; i++)
 		proposal_add(&proposal, (struct proposed){PROPOSE_DELETE_RECORDS, names->items[i],

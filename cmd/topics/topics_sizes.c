@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/topic_partition.h"
 #include "client/admin/admin_log_dirs.h"
+#include "client/metadata_reuse.h"
 #include "monitor/snapshot.h"
 #include "output/print.h"
 
@@ -83,19 +84,8 @@ static void sizes_merge(struct topic_sizes *s)
 static const struct describe_log_dirs_request *sizes_request(struct topics *t,
 							     const struct str *names, size_t count)
 {
-	struct metadata_response selected = {
-		.topics = arena_array(t->arena, count, sizeof(*selected.topics))};
-
-	for (size_t i = 0; i < count; i++) {
-		const struct metadata_response_topic *topic =
-			metadata_index_topic(&t->metadata, names[i]);
-
-		if (topic)
-			selected.topics[selected.topics_count++] = *topic;
-	}
-
-	struct describe_log_dirs_request *request =
-		admin_log_dirs_request_topics(t->arena, &selected);
+	struct describe_log_dirs_request *request = admin_log_dirs_request_topics(
+		t->arena, metadata_index_select(&t->metadata, names, count));
 
 	request->include_damage = request->include_tiers = true;
 	return request;
@@ -107,6 +97,7 @@ struct topic_sizes *topics_sizes_start(struct topics *t, const struct str *names
 	struct topic_sizes *s = arena_zalloc(t->arena, sizeof(*s));
 	struct call call = tiers_call(-1);
 
+	client_reuse_metadata(t->client, metadata_index_select(&t->metadata, NULL, 0));
 	if (count <= NAMED_TOPICS_MAX)
 		call.request = sizes_request(t, names, count);
 	s->metadata = &t->metadata;

@@ -2,6 +2,7 @@
 #define SAY_PLACE "client/meta"
 #include "client/client_int.h"
 #include "client/guard/guard_int.h"
+#include "client/metadata_reuse.h"
 
 #include "base/mem.h"
 #include "base/say.h"
@@ -113,7 +114,8 @@ void client_want_topic(struct client *c, struct str name, bool allow_create)
 		return;
 	is_idle = !c->meta.is_asking && !timer_is_pending(&c->meta.timer);
 	client_refresh(c);
-	if (is_idle && t->may_create && !c->meta.want_all)
+	if (is_idle && !c->meta.want_all &&
+	    (t->may_create || (c->meta.is_known && client_config_role(c->cfg) == CLIENT_ADMIN)))
 		c->meta.only = t;
 }
 
@@ -311,7 +313,7 @@ static void meta_prepare(struct call *call, int16_t version)
 	call->request = r = WIRE_NEW(&m->arena, metadata_request);
 	m->omits_topics = m->only != NULL;
 	if (m->only) {
-		r->allow_auto_topic_creation = guard_allows_creation(c);
+		r->allow_auto_topic_creation = m->only->may_create && guard_allows_creation(c);
 		r->topics = WIRE_ARRAY(&m->arena, metadata_request_topic, 1);
 		r->topics[0].name = str_dup(&m->arena, m->only->name);
 		r->topics_count = 1;
@@ -407,11 +409,22 @@ static void meta_controllers(struct client *c, const struct describe_cluster_res
 	}
 }
 
+static void meta_announce(struct client *c)
+{
+	struct client_watcher *w;
+
+	c->meta.version++;
+	if (c->meta.again)
+		client_refresh(c);
+	LIST_FOREACH(&c->watchers, w, struct client_watcher, link)
+		w->metadata_changed(w);
+	call_route_all(c);
+}
+
 static void meta_done(struct call *call)
 {
 	struct client *c = call->owner;
 	struct meta *m = &c->meta;
-	struct client_watcher *w;
 	struct metadata_response converted;
 	const struct metadata_response *r = call->response;
 	struct err err = {0};
@@ -436,18 +449,28 @@ static void meta_done(struct call *call)
 	}
 	if (!m->omits_topics)
 		m->answered = m->begun_count;
-	m->updated_ms = client_now(c);
-	m->is_known = true;
-	m->fail_count = 0;
-	m->not_before_ms = 0;
 	meta_apply(c, r);
-	m->version++;
 	call_fini(call);
-	if (m->again)
-		client_refresh(c);
-	LIST_FOREACH(&c->watchers, w, struct client_watcher, link)
-		w->metadata_changed(w);
-	call_route_all(c);
+	meta_announce(c);
+}
+
+void client_reuse_metadata(struct client *c, const struct metadata_response *r)
+{
+	/* Such a client would take the omitted topics for deleted. */
+	if (c->meta.want_all)
+		return;
+	for (int32_t i = 0; i < r->topics_count; i++) {
+		if (r->topics[i].error_code || !r->topics[i].name.data)
+			continue;
+
+		struct client_topic *t = topic_find(c, r->topics[i].name);
+
+		if (!t)
+			t = topic_make(c, r->topics[i].name);
+		t->wanted_count++;
+	}
+	meta_apply(c, r);
+	meta_announce(c);
 }
 
 /* ---- Answers --------------------------------------------------------------------------------- */
@@ -583,6 +606,10 @@ static void meta_apply(struct client *c, const struct metadata_response *r)
 	bool is_missing = false;
 	int64_t began = client_now(c);
 
+	m->updated_ms = began;
+	m->is_known = true;
+	m->fail_count = 0;
+	m->not_before_ms = 0;
 	if (r->brokers_count > 0)
 		meta_apply_brokers(c, r->brokers, r->brokers_count);
 	m->controller_id = r->controller_id;

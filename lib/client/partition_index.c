@@ -1,4 +1,5 @@
 #include "base/topic_partition.h"
+#include "client/metadata_reuse.h"
 #include "client/partition_index.h"
 
 #include <stdlib.h>
@@ -76,4 +77,21 @@ const struct metadata_response_partition *
 metadata_index_partition(const struct metadata_index *x, struct str topic, int32_t partition)
 {
 	return partition_index_find(&x->partitions, topic, partition);
+}
+
+struct metadata_response *metadata_index_select(const struct metadata_index *x,
+						const struct str *names, size_t count)
+{
+	struct arena *a = x->topics.arena;
+	struct metadata_response *selected = arena_memdup(a, x->response, sizeof(*selected));
+
+	selected->topics = arena_array(a, count + 1, sizeof(*selected->topics));
+	selected->topics_count = 0;
+	for (size_t i = 0; i < count; i++) {
+		const struct metadata_response_topic *t = metadata_index_topic(x, names[i]);
+
+		if (t)
+			selected->topics[selected->topics_count++] = *t;
+	}
+	return selected;
 }

@@ -55,6 +55,7 @@ struct proposed {
 
 struct proposal {
 	struct arena *arena;
+	const struct metadata_index *metadata; /* recent, with all named topics; NULL: requested */
 	struct proposed *changes;
 	size_t count, cap;
 };

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_group.h"
+#include "client/metadata_reuse.h"
 #include "cluster/hidden.h"
 #include "cluster/quorum.h"
 
@@ -244,10 +245,16 @@ static int check_topics(const struct proposal *p, struct client *client, struct 
 	}
 
 	const struct str *names = proposal_topics(p, &name_count);
-	int rc = admin_metadata(client, names, name_count, p->arena, &metadata, err);
+	int rc = 0;
 
+	if (names && p->metadata)
+		metadata = metadata_index_select(p->metadata, names, name_count);
+	else
+		rc = admin_metadata(client, names, name_count, p->arena, &metadata, err);
 	if (rc < 0)
 		return rc;
+	if (needs & STATE_OFFSETS)
+		client_reuse_metadata(client, metadata);
 	c.before = cluster_state_of(p->arena, metadata);
 	rc = cluster_state_read(&c.before, client, needs, err);
 	c.after = proposal_compare(p, &c.before, out);
@@ -306,7 +313,7 @@ int proposal_check(const struct proposal *p, struct client *client, struct risks
 		   struct err *err)
 {
 	struct check c = {p->arena, client, .risks = out};
-	struct proposal of_topics = {.arena = p->arena};
+	struct proposal of_topics = {.arena = p->arena, .metadata = p->metadata};
 
 	*out = (struct risks){0};
 	for (size_t i = 0; i < p->count; i++)

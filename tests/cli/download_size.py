@@ -33,6 +33,11 @@ COMMANDS = {
     "topics describe t": None,
     "topics describe t --sizes": None,
     "topics describe t.1": None,
+    "topics count t": None,
+    "topics analyze t": None,
+    "delete-records --topic t --before 0": None,
+    "transactions find-hanging t": None,
+    "apply t.json": "counts the topics that the file lacks",
     "configs describe --topic t": None,
     "configs set --topic t retention.ms=999999999": None,
     "configs describe --group g": "lists groups and config resources to detect an unknown name",
@@ -71,6 +76,7 @@ class DownloadSize(unittest.TestCase):
             DistantCluster(os.environ["KAVKA_BIN"], self.link, directory, CONFIGS))
         self.cluster.near("acls add --topic secret --deny-principal User:ANONYMOUS")
         self.cluster.near("topics create t t.1 --replica-assignment 1 --wait")
+        Path(directory, "t.json").write_text(json.dumps({"version": 1, "topics": [{"name": "t"}]}))
         log_dir = json.loads(self.cluster.near("log-dirs --broker-list 1 --json").stdout)["logDir"]
         Path(directory, "plan").write_text(json.dumps({"version": 1, "partitions": [
             {"topic": "t", "partition": 0, "replicas": [1], "log_dirs": [log_dir]}]}))

@@ -184,3 +184,26 @@ usage_error_2()
 	kill $!
 	trace_stop
 }
+
+@test "trace: a command requests the metadata of its topic once" {
+	local line words count=0
+
+	"$KAVKA_BIN" topics create "$T" -p 1 --wait -b "$BROKER"
+	"$KAVKA_BIN" producer "$T" --value 1 -b "$BROKER"
+	"$KAVKA_BIN" groups reset "$T" -t "$T" --to-earliest --execute -b "$BROKER"
+	trace_start --api Metadata --json --full
+	for line in "topics describe $T --sizes" "topics list $T --activity" "topics count $T" \
+		"topics alter $T -p 2 --dry-run" "topics alter $T --config retention.ms=1d" \
+		"topics delete $T --dry-run" "configs set $T retention.ms=1h" "offsets $T" \
+		"log-dirs --topic-list $T" "consumer $T --tail 1" "groups describe $T" \
+		"groups reset $T --to-earliest --dry-run"; do
+		read -ra words <<<"$line"
+		"$KAVKA_BIN" "${words[@]}" -b "$PROXY" --command-property "client.id=$line"
+		count=$((count + 1))
+	done
+	trace_stop
+	run -0 jq -r --arg topic "$T" \
+		'select(.direction == "request" and any(.body.topics[]?; .name == $topic)).client' trace.out
+	echo "$output"
+	[ "${#lines[@]}" = "$count" ]
+}

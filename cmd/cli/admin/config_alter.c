@@ -50,6 +50,7 @@ static const struct entity_type *alter_type(const struct config_alter *a)
 	return a->entities->types[0];
 }
 
+/* A broker reports a resource type that it does not know only by its number. */
 int resource_refused(const struct entity_type *type, int code, struct str message, struct err *err)
 {
 	const char *release = type->resource == CONFIG_RESOURCE_GROUP            ? "4.0"
@@ -106,23 +107,19 @@ static int alter_check_loggers(struct config_alter *a, struct err *err)
 {
 	struct text_list unknown = text_list_of(a->arena, ",");
 	struct describe_configs_response_result *loggers;
-	bool is_valid = true;
 	int rc = alter_read(a, &loggers, err);
 
-	for (size_t i = 0; rc == 0 && i < a->changes->count; i++) {
-		if (str_is_null(admin_configs_value(loggers, a->changes->items[i].name))) {
+	for (size_t i = 0; rc == 0 && i < a->changes->count; i++)
+		if (str_is_null(admin_configs_value(loggers, a->changes->items[i].name)))
 			text_list_add(&unknown, "%.*s", STR(a->changes->items[i].name));
-			is_valid = false;
-		}
-	}
-	if (!is_valid)
+	if (unknown.count > 0)
 		return err_set(err, E_INVALID, "Invalid broker logger(s): %s", unknown.text);
 	return rc;
 }
 
 static int alter_warn_risks(struct config_alter *a, struct err *err)
 {
-	struct proposal proposal = {.arena = a->arena};
+	struct proposal proposal = {.arena = a->arena, .metadata = a->metadata};
 
 	for (size_t k = 0; k < a->changes->count; k++)
 		for (size_t i = 0; i < a->count; i++)

@@ -61,6 +61,7 @@ struct config_alter {
 	/* Gets each entity's outcome. `failure` is NULL for a success. */
 	void (*done)(void *ctx, struct str name, const struct err *failure);
 	void *ctx;
+	const struct metadata_index *metadata; /* as in struct proposal */
 	struct undo undo;
 
 	/* Set by config_alter_run(). */

@@ -84,6 +84,13 @@ struct group_listing group_listing_of(struct call *const *calls, size_t count, s
 	return listing;
 }
 
+static bool offsets_topic_is_resolved(void *client)
+{
+	const struct client_topic *t = client_topic(client, STR_LIT(GROUP_OFFSETS_TOPIC));
+
+	return !t || t->is_known || t->error;
+}
+
 static int listing_read(struct client *c, bool fails_fast, struct arena *arena,
 			struct group_listing *out, struct err *err)
 {
@@ -99,6 +106,11 @@ static int listing_read(struct client *c, bool fails_fast, struct arena *arena,
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		if (admin_batch_await(&batch, calls[i], NULL) == E_INTERRUPTED)
 			rc = err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
+	/* admin_groups_offline_count() needs its metadata, which may arrive after the lists. */
+	if (rc == 0 && !offsets_topic_is_resolved(c) &&
+	    client_wait(c, offsets_topic_is_resolved, c, admin_batch_patience_ms(&batch)) ==
+		    E_INTERRUPTED)
+		rc = err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
 	if (rc == 0)
 		identity_check_calls(c, calls, count);
 	*out = group_listing_of(calls, rc == 0 ? count : 0, arena);
