@@ -41,6 +41,7 @@ static struct cluster_state summary_read(struct groups *g, struct timed_reader *
 	struct cluster_state state = timed_reader_topics(reader, names, name_count);
 
 	free(names);
+	reader->has_outage |= g->is_partial;
 	timed_reader_read(reader, &state, STATE_OFFSETS, 100);
 	return state;
 }

@@ -5,8 +5,9 @@
 #include "base/clock.h"
 #include "client/admin/admin_group_view.h"
 #include "client/admin/admin_log_dirs.h"
-#include "monitor/timed_reader.h"
+#include "client/metadata_reuse.h"
 #include "monitor/last_write.h"
+#include "monitor/timed_reader.h"
 #include "output/escape.h"
 #include "output/print.h"
 #include "output/size_text.h"
@@ -48,7 +49,7 @@ static bool summary_narrow(struct summary *s, struct call *call)
 
 static void summary_read(struct summary *s)
 {
-	struct timed_reader *g = &s->reader;
+	struct timed_reader *reader = &s->reader;
 	struct call *calls;
 	size_t count = cluster_state_calls(&s->state, STATE_CONFIGS | STATE_SIZES, &calls);
 	struct call **started = arena_array(s->arena, count + 1, sizeof(struct call *));
@@ -57,15 +58,14 @@ static void summary_read(struct summary *s)
 
 	for (size_t i = 0; i < count; i++)
 		if (calls[i].api_key != API_DESCRIBE_LOG_DIRS || summary_narrow(s, &calls[i]))
-			started[i] = admin_batch_add(&g->batch, calls[i]);
-	client_want_topic(g->batch.client, s->state.topics->name, false);
-	timed_reader_read(g, &s->state, STATE_GROUPS | STATE_MEMBERS, 60);
-	timed_reader_read(g, &s->state, STATE_OFFSETS, 60);
-	timed_reader_step(g, 100);
-	if (last_writes_read(&g->batch, &peek, &s->write, 1, &why) < 0)
+			started[i] = admin_batch_add(&reader->batch, calls[i]);
+	timed_reader_read(reader, &s->state, STATE_GROUPS | STATE_MEMBERS, 60);
+	/* One step for the rest: a leader that delays the offsets delays the last write too. */
+	timed_reader_read(reader, &s->state, STATE_OFFSETS, 100);
+	if (last_writes_read(&reader->batch, &peek, &s->write, 1, &why) < 0)
 		s->write.status = LAST_WRITE_UNAVAILABLE;
 	for (size_t i = 0; i < count; i++)
-		if (started[i] && timed_reader_await(g, started[i]))
+		if (started[i] && timed_reader_await(reader, started[i]))
 			cluster_state_take(&s->state, started[i], NULL);
 }
 
@@ -218,6 +218,7 @@ void topics_print_summary(struct topics *t, const struct metadata_response_topic
 	metadata.topics = arena_memdup(a, topic, sizeof(*topic));
 	metadata.topics_count = 1;
 	s.state = cluster_state_of(a, &metadata);
+	client_reuse_metadata(t->client, metadata_index_select(&t->metadata, &topic->name, 1));
 	timed_reader_init(&s.reader, t->client, t->args->cluster.timeout_ms);
 	summary_read(&s);
 

@@ -3,13 +3,13 @@
 #include "base/clock.h"
 #include "client/admin/admin_group_view.h"
 #include "client/denials.h"
-#include "net/peer.h"
+#include "client/metadata_reuse.h"
 
 #define BUDGET_MS 900
 /* A first step gets about half, and may need a new connection and as many round trips again. */
 #define BUDGET_ROUND_TRIPS 40
 /* A step tolerates silence for a grace period plus these round trips. The grace period is shorter
- * once it has expired, since each later step is likely to wait for the same broker. */
+ * during an outage, since each later step is likely to wait for the same broker. */
 #define SILENCE_ROUND_TRIPS 3
 #define GRACE_MS 1200
 #define GRACE_AGAIN_MS 200
@@ -32,28 +32,25 @@ static void timed_reader_watch(struct timer *timer)
 {
 	struct timed_reader *r = CONTAINER_OF(timer, struct timed_reader, watchdog);
 	struct client *client = r->batch.client;
+	int64_t grace_ms = r->has_outage ? GRACE_AGAIN_MS : GRACE_MS;
 
 	r->silence_ms += WATCHDOG_INTERVAL_MS;
 	if (client_progress_ms(client) >= r->checked_ms)
 		r->silence_ms = 0;
 	r->checked_ms = clock_mono_ms();
-	if (r->silence_ms < r->grace_ms + SILENCE_ROUND_TRIPS * client_round_trip_ms(client)) {
+	if (r->silence_ms < grace_ms + SILENCE_ROUND_TRIPS * client_round_trip_ms(client)) {
 		client_timer_start(client, timer, WATCHDOG_INTERVAL_MS);
 		return;
 	}
-	r->grace_ms = GRACE_AGAIN_MS;
+	r->has_outage = true;
 	timed_reader_expire(&r->timer);
 }
 
 static int64_t timed_reader_budget_ms(struct client *client, int64_t timeout_ms)
 {
-	int64_t round_trip_ms = client_round_trip_ms(client);
-
 	if (timeout_ms > 0)
 		return MIN(timeout_ms, (int64_t)INT32_MAX);
-	if (round_trip_ms < PEER_DISTANT_MS)
-		return BUDGET_MS;
-	return BUDGET_MS + BUDGET_ROUND_TRIPS * round_trip_ms;
+	return MAX(BUDGET_ROUND_TRIPS * client_round_trip_ms(client), (int64_t)BUDGET_MS);
 }
 
 void timed_reader_init(struct timed_reader *r, struct client *client, int64_t timeout_ms)
@@ -63,7 +60,6 @@ void timed_reader_init(struct timed_reader *r, struct client *client, int64_t ti
 		.partition_count_max = timeout_ms > 0 ? SIZE_MAX : PARTITION_COUNT_MAX,
 		.timer.fire = timed_reader_expire,
 		.watchdog.fire = timed_reader_watch,
-		.grace_ms = GRACE_MS,
 		.has_timeout = timeout_ms > 0,
 		.deadline_ms = clock_mono_ms() + timed_reader_budget_ms(client, timeout_ms),
 	};
@@ -124,8 +120,10 @@ struct cluster_state timed_reader_topics(struct timed_reader *r, const struct st
 	} else if (count > 0) {
 		struct call *call = admin_batch_add(&r->batch, metadata_call(a, names, count));
 
-		if (admin_batch_await(&r->batch, call, NULL) == 0)
+		if (admin_batch_await(&r->batch, call, NULL) == 0) {
+			client_reuse_metadata(r->batch.client, call->response);
 			return cluster_state_of(a, call->response);
+		}
 	}
 	return cluster_state_of(a, &none);
 }

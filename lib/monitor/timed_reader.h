@@ -19,15 +19,16 @@ struct timed_reader {
 	struct admin_batch batch;                    /* for calls that run beside the steps */
 	size_t group_count_max, partition_count_max; /* more would burden the cluster */
 	bool is_cut_short;                           /* by the time or these limits */
+	bool has_outage; /* a broker has not responded, so steps end sooner; callers may set it */
 
 	/* private */
 	struct timer timer, watchdog;
 	int64_t deadline_ms, checked_ms;
-	int64_t silence_ms, grace_ms;
+	int64_t silence_ms;
 	bool has_timeout;
 };
 
-/* The budget is under a second, plus the round trips to a distant cluster, which the client must
+/* The budget is under a second, or else 40 round trips to a distant cluster, which the client must
  * have measured by now. A step also ends once all brokers are silent for a second and a few round
  * trips. A positive `timeout_ms` replaces both and lifts the limits. */
 void timed_reader_init(struct timed_reader *r, struct client *client, int64_t timeout_ms);

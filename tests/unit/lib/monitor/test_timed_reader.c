@@ -56,6 +56,12 @@ static void only_silence_ends_a_step_early(void **state UNUSED)
 	assert_in_range(checks_of_step(&r, peer, false), 2, first - 1);
 	timed_reader_fini(&r);
 
+	/* A busy machine measures such a round trip on loopback. */
+	peer->round_trip_ms = 25;
+	timed_reader_init(&r, client, 0);
+	assert_true(r.deadline_ms <= clock_mono_ms() + 1000);
+	timed_reader_fini(&r);
+
 	timed_reader_init(&r, client, HOUR_MS);
 	assert_int_equal(checks_of_step(&r, peer, false), 0);
 	timed_reader_fini(&r);
