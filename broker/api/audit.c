@@ -1,47 +1,24 @@
 #include "api/audit.h"
 
+#include "base/text_list.h"
 #include "controller/alter_configs.h"
 #include "request/controller_request.h"
 #include "shard/history.h"
 #include "wire/codec.h"
 #include "wire/election.h"
-#include "wire/history.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
 
-/* A name or detail that is being built. */
-struct text {
-	char data[HISTORY_TEXT_BYTES_MAX + 1];
-	size_t len;
-};
+#define ELLIPSIS "..."
 
-/* Appends an item to a comma-separated list. What does not fit becomes an ellipsis. */
-static PRINTF_LIKE(2, 3) void text_add(struct text *text, const char *format, ...)
-{
-	static const char ellipsis[] = "...";
-	va_list args;
-
-	if (text->len > 0)
-		text->len += (size_t)snprintf(text->data + text->len,
-					      sizeof(text->data) - text->len, ", ");
-	if (text->len < sizeof(text->data)) {
-		va_start(args, format);
-		text->len += (size_t)vsnprintf(text->data + text->len,
-					       sizeof(text->data) - text->len, format, args);
-		va_end(args);
-	}
-	if (text->len >= sizeof(text->data)) {
-		memcpy(text->data + sizeof(text->data) - sizeof(ellipsis), ellipsis,
-		       sizeof(ellipsis));
-		text->len = sizeof(text->data) - 1;
-	}
-}
-
-static void audit(struct request *r, const char *action, enum acl_resource type, struct str name,
+void audit_change(struct request *r, const char *action, enum acl_resource type, struct str name,
 		  const char *detail)
 {
+	/* Truncated without a mark, "partition 12" could become "partition 1". */
+	if (strlen(detail) > HISTORY_TEXT_BYTES_MAX)
+		detail = arena_printf(&r->arena, "%.*s" ELLIPSIS,
+				      HISTORY_TEXT_BYTES_MAX - (int)strlen(ELLIPSIS), detail);
+
 	const struct history_event change = {
 		.action = action,
 		.resource_type = type,
@@ -96,8 +73,8 @@ static void audit_each(struct request *r, const char *action, enum acl_resource 
 
 	for (int32_t i = 0; i < list.count; i++)
 		if (result_is_ok(list, i))
-			audit(r, action, type,
-			      *(const struct str *)result_field(list, i, name_field), "");
+			audit_change(r, action, type,
+				     *(const struct str *)result_field(list, i, name_field), "");
 }
 
 /* For a response with one result for each partition: a change for each topic. */
@@ -110,29 +87,24 @@ static void audit_partitions(struct request *r, const char *action, const char *
 		struct results partitions =
 			results_of(topics.field->child, wire_list_at(topics.field, r->response, i),
 				   "Partitions");
-		struct text detail = {0};
+		struct text_list detail = text_list_of(&r->arena, ", ");
 
 		for (int32_t j = 0; j < partitions.count; j++) {
 			const int32_t *index = result_field(partitions, j, "PartitionIndex");
 
 			if (result_is_ok(partitions, j))
-				text_add(&detail, "partition %d", *index);
+				text_list_add(&detail, "partition %d", *index);
 		}
 		if (detail.len > 0)
-			audit(r, action, ACL_TOPIC,
-			      *(const struct str *)result_field(topics, i, name_field),
-			      detail.data);
+			audit_change(r, action, ACL_TOPIC,
+				     *(const struct str *)result_field(topics, i, name_field),
+				     detail.text);
 	}
 }
 
 static void audit_create_topics(struct request *r)
 {
 	audit_each(r, ACTION_CREATE_TOPIC, ACL_TOPIC, "Topics", "Name");
-}
-
-void audit_streams_topic(struct request *r, struct str topic)
-{
-	audit(r, ACTION_CREATE_TOPIC, ACL_TOPIC, topic, "for a streams group");
 }
 
 static void audit_delete_topics(struct request *r)
@@ -150,23 +122,23 @@ static void audit_delete_records(struct request *r)
 	const struct delete_records_response *response = r->response;
 
 	for (int32_t i = 0; i < response->topics_count; i++) {
-		struct text detail = {0};
+		struct text_list detail = text_list_of(&r->arena, ", ");
 
 		for (int32_t j = 0; j < response->topics[i].partitions_count; j++) {
 			const struct delete_records_response_partition_result *p =
 				&response->topics[i].partitions[j];
 
 			if (p->error_code == KERR_NONE)
-				text_add(&detail, "partition %d before offset %" PRId64,
-					 p->partition_index, p->low_watermark);
+				text_list_add(&detail, "partition %d before offset %" PRId64,
+					      p->partition_index, p->low_watermark);
 			/* The leader has deleted the records before it waits for its followers. */
 			else if (p->error_code == KERR_REQUEST_TIMED_OUT)
-				text_add(&detail, "partition %d (not yet on all replicas)",
-					 p->partition_index);
+				text_list_add(&detail, "partition %d (not yet on all replicas)",
+					      p->partition_index);
 		}
 		if (detail.len > 0)
-			audit(r, ACTION_DELETE_RECORDS, ACL_TOPIC, response->topics[i].name,
-			      detail.data);
+			audit_change(r, ACTION_DELETE_RECORDS, ACL_TOPIC, response->topics[i].name,
+				     detail.text);
 	}
 }
 
@@ -186,13 +158,12 @@ static void audit_log_dirs(struct request *r)
 			&request->skipped_ranges[i];
 		const struct image_topic *topic =
 			image_topic_by_id(r->shard->image, range->topic_id);
-		struct text detail = {0};
 
 		if (response->skip_error_codes[i] != KERR_NONE || !topic)
 			continue;
-		text_add(&detail, "partition %d from offset %" PRId64, range->partition_index,
-			 range->offset);
-		audit(r, ACTION_SKIP_DAMAGE, ACL_TOPIC, topic->name, detail.data);
+		audit_change(r, ACTION_SKIP_DAMAGE, ACL_TOPIC, topic->name,
+			     arena_printf(&r->arena, "partition %d from offset %" PRId64,
+					  range->partition_index, range->offset));
 	}
 }
 
@@ -206,28 +177,24 @@ static void audit_elections(struct request *r)
 	for (int32_t i = 0; i < response->replica_election_results_count; i++) {
 		const struct elect_leaders_response_replica_election_result *topic =
 			&response->replica_election_results[i];
-		struct text detail = {0};
+		struct text_list detail = text_list_of(&r->arena, ", ");
 
 		for (int32_t j = 0; j < topic->partition_result_count; j++) {
 			if (topic->partition_result[j].error_code != KERR_NONE)
 				continue;
 			if (detail.len == 0 && request->election_type != ELECTION_PREFERRED)
-				text_add(&detail, "unclean");
-			text_add(&detail, "partition %d", topic->partition_result[j].partition_id);
+				text_list_add(&detail, "unclean");
+			text_list_add(&detail, "partition %d",
+				      topic->partition_result[j].partition_id);
 		}
 		if (detail.len > 0)
-			audit(r, ACTION_ELECT_LEADERS, ACL_TOPIC, topic->topic, detail.data);
+			audit_change(r, ACTION_ELECT_LEADERS, ACL_TOPIC, topic->topic, detail.text);
 	}
 }
 
 static void audit_delete_groups(struct request *r)
 {
 	audit_each(r, ACTION_DELETE_GROUP, ACL_GROUP, "Results", "GroupId");
-}
-
-void audit_reset(struct request *r, struct str group_id)
-{
-	audit(r, ACTION_RESET_OFFSETS, ACL_GROUP, group_id, "");
 }
 
 static bool count_success(void *count, int16_t error)
@@ -244,44 +211,42 @@ static void audit_offsets(struct request *r)
 
 	(void)message_any_error(r->api->response, r->response, count_success, &count);
 	if (count > 1) /* one is the response's own error code */
-		audit(r, is_reset ? ACTION_RESET_OFFSETS : ACTION_DELETE_OFFSETS, ACL_GROUP,
-		      *group_id, "");
+		audit_change(r, is_reset ? ACTION_RESET_OFFSETS : ACTION_DELETE_OFFSETS, ACL_GROUP,
+			     *group_id, "");
 }
 
 /* ---- Configs and quotas: their keys, never their values -------------------------------------- */
 
+static const char *config_cluster_part(struct arena *a, const struct resource *resource)
+{
+	if (resource->type == CONFIG_RESOURCE_CLIENT_METRICS)
+		return arena_printf(a, "client metrics %.*s", STR(resource->name));
+	if (resource->type == CONFIG_RESOURCE_BROKER_LOGGER)
+		return arena_printf(a, "loggers of node %.*s", STR(resource->name));
+	if (resource->name.len > 0)
+		return arena_printf(a, "broker %.*s", STR(resource->name));
+	return "broker defaults";
+}
+
 static void audit_config_resource(struct request *r, const struct resource *resource)
 {
-	struct text name = {0}, detail = {0};
+	struct text_list detail = text_list_of(&r->arena, ", ");
 
 	if (r->api->key == API_ALTER_CONFIGS)
-		text_add(&detail, "replaced all");
+		text_list_add(&detail, "replaced all");
 	for (int32_t i = 0; i < resource->count; i++)
-		text_add(&detail, "%s %.*s",
-			 resource->changes[i].op == CONFIG_DELETE ? "deleted" : "set",
-			 STR(resource->changes[i].name));
+		text_list_add(&detail, "%s %.*s",
+			      resource->changes[i].op == CONFIG_DELETE ? "deleted" : "set",
+			      STR(resource->changes[i].name));
 	if (detail.len == 0)
 		return;
-	switch (resource->type) {
-	case CONFIG_RESOURCE_TOPIC:
-		audit(r, ACTION_ALTER_CONFIGS, ACL_TOPIC, resource->name, detail.data);
-		return;
-	case CONFIG_RESOURCE_GROUP:
-		audit(r, ACTION_ALTER_CONFIGS, ACL_GROUP, resource->name, detail.data);
-		return;
-	case CONFIG_RESOURCE_CLIENT_METRICS:
-		text_add(&name, "client metrics %.*s", STR(resource->name));
-		break;
-	case CONFIG_RESOURCE_BROKER_LOGGER:
-		text_add(&name, "loggers of node %.*s", STR(resource->name));
-		break;
-	default:
-		if (resource->name.len > 0)
-			text_add(&name, "broker %.*s", STR(resource->name));
-		else
-			text_add(&name, "broker defaults");
-	}
-	audit(r, ACTION_ALTER_CONFIGS, ACL_CLUSTER, str_of(name.data), detail.data);
+	if (resource->type == CONFIG_RESOURCE_TOPIC)
+		audit_change(r, ACTION_ALTER_CONFIGS, ACL_TOPIC, resource->name, detail.text);
+	else if (resource->type == CONFIG_RESOURCE_GROUP)
+		audit_change(r, ACTION_ALTER_CONFIGS, ACL_GROUP, resource->name, detail.text);
+	else
+		audit_change(r, ACTION_ALTER_CONFIGS, ACL_CLUSTER,
+			     str_of(config_cluster_part(&r->arena, resource)), detail.text);
 }
 
 void audit_configs(struct request *r, const struct alteration *alteration)
@@ -297,7 +262,7 @@ static void audit_quotas(struct request *r)
 
 	for (int32_t i = 0; i < response->entries_count; i++) {
 		const struct alter_client_quotas_response_entry_data *entry = &response->entries[i];
-		struct text entity = {0};
+		struct text_list entity = text_list_of(&r->arena, ", ");
 
 		if (entry->error_code != KERR_NONE)
 			continue;
@@ -306,10 +271,10 @@ static void audit_quotas(struct request *r)
 
 			if (str_is_null(name))
 				name = STR_LIT("<default>");
-			text_add(&entity, "%.*s %.*s", STR(entry->entity[j].entity_type),
-				 STR(name));
+			text_list_add(&entity, "%.*s %.*s", STR(entry->entity[j].entity_type),
+				      STR(name));
 		}
-		audit(r, ACTION_ALTER_QUOTAS, ACL_CLUSTER, str_of(entity.data), "");
+		audit_change(r, ACTION_ALTER_QUOTAS, ACL_CLUSTER, str_of(entity.text), "");
 	}
 }
 
@@ -317,12 +282,11 @@ static void audit_quotas(struct request *r)
 
 static void audit_acl(struct request *r, const char *action, const struct acl *acl)
 {
-	struct text detail = {0};
-
-	text_add(&detail, "%s %s for %.*s from %.*s, %s", acl_permission_name(acl->permission),
-		 acl_operation_name(acl->operation), STR(acl->principal), STR(acl->host),
-		 acl_pattern_name(acl->pattern_type));
-	audit(r, action, (enum acl_resource)acl->resource_type, acl->name, detail.data);
+	audit_change(r, action, (enum acl_resource)acl->resource_type, acl->name,
+		     arena_printf(&r->arena, "%s %s for %.*s from %.*s, %s",
+				  acl_permission_name(acl->permission),
+				  acl_operation_name(acl->operation), STR(acl->principal),
+				  STR(acl->host), acl_pattern_name(acl->pattern_type)));
 }
 
 static void audit_create_acls(struct request *r)
@@ -365,23 +329,22 @@ static void audit_credentials(struct request *r)
 	const struct alter_user_scram_credentials_response *response = r->response;
 
 	for (int32_t i = 0; i < response->results_count; i++) {
-		struct text name = {0};
-
 		if (response->results[i].error_code != KERR_NONE)
 			continue;
-		text_add(&name, "user %.*s", STR(response->results[i].user));
-		audit(r, ACTION_ALTER_CREDENTIALS, ACL_CLUSTER, str_of(name.data), "");
+		audit_change(r, ACTION_ALTER_CREDENTIALS, ACL_CLUSTER,
+			     str_of(arena_printf(&r->arena, "user %.*s",
+						 STR(response->results[i].user))),
+			     "");
 	}
 }
 
 static void audit_create_token(struct request *r)
 {
 	const struct create_delegation_token_response *response = r->response;
-	struct text detail = {0};
 
-	text_add(&detail, "owner %.*s:%.*s", STR(response->principal_type),
-		 STR(response->principal_name));
-	audit(r, ACTION_CREATE_TOKEN, ACL_CLUSTER, STR_LIT("delegation token"), detail.data);
+	audit_change(r, ACTION_CREATE_TOKEN, ACL_CLUSTER, STR_LIT("delegation token"),
+		     arena_printf(&r->arena, "owner %.*s:%.*s", STR(response->principal_type),
+				  STR(response->principal_name)));
 }
 
 /* The request identifies the token only by its secret. */
@@ -389,8 +352,8 @@ static void audit_change_token(struct request *r)
 {
 	bool is_renewal = r->api->key == API_RENEW_DELEGATION_TOKEN;
 
-	audit(r, is_renewal ? ACTION_RENEW_TOKEN : ACTION_EXPIRE_TOKEN, ACL_CLUSTER,
-	      STR_LIT("delegation token"), "");
+	audit_change(r, is_renewal ? ACTION_RENEW_TOKEN : ACTION_EXPIRE_TOKEN, ACL_CLUSTER,
+		     STR_LIT("delegation token"), "");
 }
 
 /* ---- The cluster ----------------------------------------------------------------------------- */
@@ -401,11 +364,11 @@ static void audit_features(struct request *r)
 	const struct update_features_request *request = r->body;
 
 	for (int32_t i = 0; i < request->feature_updates_count; i++) {
-		struct text name = {0}, detail = {0};
-
-		text_add(&name, "feature %.*s", STR(request->feature_updates[i].feature));
-		text_add(&detail, "level %d", request->feature_updates[i].max_version_level);
-		audit(r, ACTION_UPDATE_FEATURE, ACL_CLUSTER, str_of(name.data), detail.data);
+		audit_change(r, ACTION_UPDATE_FEATURE, ACL_CLUSTER,
+			     str_of(arena_printf(&r->arena, "feature %.*s",
+						 STR(request->feature_updates[i].feature))),
+			     arena_printf(&r->arena, "level %d",
+					  request->feature_updates[i].max_version_level));
 	}
 }
 
@@ -413,10 +376,9 @@ static void audit_node(struct request *r, const char *action, const char *role,
 		       const char *id_field)
 {
 	const int32_t *id = message_field(r->api->request, r->body, id_field);
-	struct text name = {0};
 
-	text_add(&name, "%s %d", role, *id);
-	audit(r, action, ACL_CLUSTER, str_of(name.data), "");
+	audit_change(r, action, ACL_CLUSTER, str_of(arena_printf(&r->arena, "%s %d", role, *id)),
+		     "");
 }
 
 static void audit_unregister_broker(struct request *r)

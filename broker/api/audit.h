@@ -4,6 +4,8 @@
 #define KAVKA_BROKER_API_AUDIT_H
 
 #include "request/request.h"
+#include "wire/acl.h"
+#include "wire/history.h"
 
 struct alteration;
 
@@ -12,9 +14,8 @@ void audit_request(struct request *r);
 
 /* For the handler of config changes, which rewrites its request. */
 void audit_configs(struct request *r, const struct alteration *alteration);
-/* For an OffsetCommit that the coordinator takes for a reset. */
-void audit_reset(struct request *r, struct str group_id);
-/* For an internal topic that a StreamsGroupHeartbeat has created. */
-void audit_streams_topic(struct request *r, struct str topic);
+/* For a change that the response does not show. `action` is an ACTION_*. */
+void audit_change(struct request *r, const char *action, enum acl_resource type, struct str name,
+		  const char *detail);
 
 #endif

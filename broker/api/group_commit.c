@@ -62,7 +62,7 @@ static void commit_finish(struct request *r, struct coordinator_call *call)
 	const struct offset_commit_call *c = CONTAINER_OF(call, struct offset_commit_call, call);
 
 	if (c->is_reset && message_has_error(r->api->response, r->response, KERR_NONE))
-		audit_reset(r, c->request->group_id);
+		audit_change(r, ACTION_RESET_OFFSETS, ACL_GROUP, c->request->group_id, "");
 }
 
 void handle_offset_commit(struct request *r)

@@ -74,7 +74,8 @@ static void topics_created(struct controller_request *c)
 		enum kafka_error error = (enum kafka_error)result->topics[i].error_code;
 
 		if (error == KERR_NONE)
-			audit_streams_topic(c->request, result->topics[i].name);
+			audit_change(c->request, ACTION_CREATE_TOPIC, ACL_TOPIC,
+				     result->topics[i].name, "for a streams group");
 		if (error == KERR_NONE || error == KERR_TOPIC_ALREADY_EXISTS)
 			continue;
 		if (count++ < ERRORS_SHOWN)

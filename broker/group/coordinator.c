@@ -4,7 +4,6 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "config/config.h"
-#include "group/trigger.h"
 #include "metadata/image.h"
 
 #define SAY_PLACE "broker/group"
