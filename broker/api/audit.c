@@ -1,7 +1,9 @@
 #include "api/audit.h"
 
+#include "base/affix.h"
 #include "base/text_list.h"
 #include "controller/alter_configs.h"
+#include "request/authorize.h"
 #include "request/controller_request.h"
 #include "shard/history.h"
 #include "wire/codec.h"
@@ -31,9 +33,11 @@ void audit_change(struct request *r, const char *action, enum acl_resource type,
 	/* A broker sends its automatic creations without an envelope, under its own principal. */
 	bool is_auto_creation =
 		r->api->key == API_CREATE_TOPICS && r->listener_type == LISTENER_CONTROLLER;
+	bool is_forwarded = request_is_forwarded(r) || is_auto_creation;
 
-	if (request_is_forwarded(r) || is_auto_creation)
-		history_log_change(&change);
+	/* A restarted application may abort enough transactions to fill the table. */
+	if (is_forwarded || r->api->key == API_INIT_PRODUCER_ID)
+		history_log_change(&change, is_forwarded);
 	else
 		history_record_change(r->shard, &change);
 }
@@ -55,6 +59,16 @@ static struct results results_of(const struct wire_struct *type, const void *par
 	return (struct results){field, parent, wire_count(field, parent)};
 }
 
+static struct results results_of_response(const struct request *r, const char *name)
+{
+	return results_of(r->api->response->body, r->response, name);
+}
+
+static struct results results_within(struct results list, int32_t index, const char *name)
+{
+	return results_of(list.field->child, wire_list_at(list.field, list.parent, index), name);
+}
+
 static const void *result_field(struct results list, int32_t index, const char *name)
 {
 	return wire_named(list.field->child, wire_list_at(list.field, list.parent, index), name);
@@ -69,7 +83,7 @@ static bool result_is_ok(struct results list, int32_t index)
 static void audit_each(struct request *r, const char *action, enum acl_resource type,
 		       const char *list_field, const char *name_field)
 {
-	struct results list = results_of(r->api->response->body, r->response, list_field);
+	struct results list = results_of_response(r, list_field);
 
 	for (int32_t i = 0; i < list.count; i++)
 		if (result_is_ok(list, i))
@@ -78,15 +92,11 @@ static void audit_each(struct request *r, const char *action, enum acl_resource 
 }
 
 /* For a response with one result for each partition: a change for each topic. */
-static void audit_partitions(struct request *r, const char *action, const char *list_field,
+static void audit_partitions(struct request *r, const char *action, struct results topics,
 			     const char *name_field)
 {
-	struct results topics = results_of(r->api->response->body, r->response, list_field);
-
 	for (int32_t i = 0; i < topics.count; i++) {
-		struct results partitions =
-			results_of(topics.field->child, wire_list_at(topics.field, r->response, i),
-				   "Partitions");
+		struct results partitions = results_within(topics, i, "Partitions");
 		struct text_list detail = text_list_of(&r->arena, ", ");
 
 		for (int32_t j = 0; j < partitions.count; j++) {
@@ -144,7 +154,8 @@ static void audit_delete_records(struct request *r)
 
 static void audit_reassignments(struct request *r)
 {
-	audit_partitions(r, ACTION_REASSIGN_PARTITIONS, "Responses", "Name");
+	audit_partitions(r, ACTION_REASSIGN_PARTITIONS, results_of_response(r, "Responses"),
+			 "Name");
 }
 
 static void audit_log_dirs(struct request *r)
@@ -152,7 +163,7 @@ static void audit_log_dirs(struct request *r)
 	const struct alter_replica_log_dirs_request *request = r->body;
 	const struct alter_replica_log_dirs_response *response = r->response;
 
-	audit_partitions(r, ACTION_ALTER_LOG_DIRS, "Results", "TopicName");
+	audit_partitions(r, ACTION_ALTER_LOG_DIRS, results_of_response(r, "Results"), "TopicName");
 	for (int32_t i = 0; i < response->skip_error_codes_count; i++) {
 		const struct alter_replica_log_dirs_request_skipped_range *range =
 			&request->skipped_ranges[i];
@@ -190,6 +201,28 @@ static void audit_elections(struct request *r)
 		if (detail.len > 0)
 			audit_change(r, ACTION_ELECT_LEADERS, ACL_TOPIC, topic->topic, detail.text);
 	}
+}
+
+/* Only the client id distinguishes a coordinator, kavka's or Apache's, from a super user's tool. */
+static bool is_from_txn_coordinator(const struct request *r)
+{
+	return (str_ends_with(r->client_id, STR_LIT("-txn-markers")) ||
+		str_ends_with(r->client_id, STR_LIT("-txn-marker-sender"))) &&
+	       request_may_on_cluster(r, ACL_CLUSTER_ACTION);
+}
+
+static void audit_txn_markers(struct request *r)
+{
+	const struct write_txn_markers_request *request = r->body;
+	struct results markers;
+
+	if (is_from_txn_coordinator(r))
+		return;
+	markers = results_of_response(r, "Markers");
+	for (int32_t i = 0; i < markers.count; i++)
+		if (!request->markers[i].transaction_result)
+			audit_partitions(r, ACTION_ABORT_TRANSACTION,
+					 results_within(markers, i, "Topics"), "Name");
 }
 
 static void audit_delete_groups(struct request *r)
@@ -409,6 +442,7 @@ static const api_handler auditors[SHARD_APIS] = {
 	[API_ALTER_PARTITION_REASSIGNMENTS] = audit_reassignments,
 	[API_ALTER_REPLICA_LOG_DIRS] = audit_log_dirs,
 	[API_ELECT_LEADERS] = audit_elections,
+	[API_WRITE_TXN_MARKERS] = audit_txn_markers,
 	[API_DELETE_GROUPS] = audit_delete_groups,
 	[API_OFFSET_DELETE] = audit_offsets,
 	[API_ALTER_SHARE_GROUP_OFFSETS] = audit_offsets,

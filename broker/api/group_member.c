@@ -1,4 +1,5 @@
 /* JoinGroup, SyncGroup, Heartbeat, LeaveGroup, ConsumerGroupHeartbeat. */
+#include "api/audit.h"
 #include "api/handlers.h"
 #include "group/group.h"
 #include "request/authorize.h"
@@ -119,10 +120,14 @@ void handle_heartbeat(struct request *r)
 /* ---- LeaveGroup ---- */
 
 /* Before v3 there is one member, and its error is the request's. */
-static void leave_finish(struct request *r, struct coordinator_call *call UNUSED)
+static void leave_finish(struct request *r, struct coordinator_call *call)
 {
+	const struct leave_call *l = CONTAINER_OF(call, struct leave_call, call);
 	struct leave_group_response *out = r->response;
 
+	if (l->removed_count > 0 && out->error_code == KERR_NONE)
+		audit_change(r, ACTION_REMOVE_MEMBERS, ACL_GROUP, l->request->group_id,
+			     arena_printf(&r->arena, "%d removed", l->removed_count));
 	if (r->version >= 3)
 		return;
 	if (out->error_code == KERR_NONE && out->members_count > 0)
@@ -141,6 +146,8 @@ void handle_leave_group(struct request *r)
 		return;
 	l->request = in;
 	l->response = r->response;
+	l->client_id = r->client_id;
+	l->client_host = str_of(r->client_host);
 	if (r->version < 3) {
 		struct leave_group_request *one = WIRE_NEW(&r->arena, leave_group_request);
 

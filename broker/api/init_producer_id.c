@@ -1,5 +1,6 @@
 /* InitProducerId: a producer without transactions gets an id of this broker's block; the id and
  * epoch of one with a transactional id are its coordinator's to give. */
+#include "api/audit.h"
 #include "api/handlers.h"
 #include "config/config.h"
 #include "control_plane/control.h"
@@ -76,10 +77,15 @@ static enum kafka_error init_check(const struct request *r)
 }
 
 /* Older producers know only one word for being fenced. */
-static void init_finish(struct request *r, struct coordinator_call *call UNUSED)
+static void init_finish(struct request *r, struct coordinator_call *call)
 {
+	struct init_producer_id_call *i = CONTAINER_OF(call, struct init_producer_id_call, call);
 	struct init_producer_id_response *response = r->response;
 
+	/* A request with a producer id aborts its sender's own transaction. */
+	if (i->has_aborted && i->request->producer_id < 0)
+		audit_change(r, ACTION_ABORT_TRANSACTION, ACL_TRANSACTIONAL_ID,
+			     i->request->transactional_id, "fenced its producer");
 	if (r->version < 4 && response->error_code == KERR_PRODUCER_FENCED)
 		response->error_code = KERR_INVALID_PRODUCER_EPOCH;
 }

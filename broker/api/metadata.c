@@ -302,18 +302,17 @@ static void metadata_create(struct shard_call *call)
 	struct request *r = w->request;
 
 	metadata_find_missing(w);
-	w->creation.call = (struct shard_call){.back = metadata_created, .keeper = &r->arena};
-	if (w->creation.name_count > 0 &&
-	    config_bool(r->shard->config, CONFIG_KAVKA_AUTO_CREATE_TOPICS_WAIT)) {
-		w->creation.principal = str_of(r->principal);
-		w->creation.host = str_of(r->client_host);
-		w->creation.client_id = r->client_id;
-		control_await_topics(r->shard, &w->creation);
+	if (w->creation.name_count == 0) {
+		metadata_answer(r, &w->departures);
 		return;
 	}
-	for (size_t i = 0; i < w->creation.name_count; i++)
-		control_auto_create(r->shard, w->creation.names[i]);
-	metadata_answer(r, &w->departures);
+	w->creation.call = (struct shard_call){.back = metadata_created, .keeper = &r->arena};
+	w->creation.principal = str_of(r->principal);
+	w->creation.host = str_of(r->client_host);
+	w->creation.client_id = r->client_id;
+	w->creation.returns_at_once =
+		!config_bool(r->shard->config, CONFIG_KAVKA_AUTO_CREATE_TOPICS_WAIT);
+	control_await_topics(r->shard, &w->creation);
 }
 
 void handle_metadata(struct request *r)

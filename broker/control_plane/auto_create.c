@@ -337,7 +337,7 @@ static void topics_wanted(struct shard_call *call, struct shard *on)
 	for (size_t i = 0; i < w->name_count; i++)
 		auto_create_arrived(c, auto_create_for(w, w->names[i]));
 	control_pump_soon(c);
-	if (topics_are_settled(c, w))
+	if (w->returns_at_once || topics_are_settled(c, w))
 		return;
 	w->until_us = env_mono_us(c->env) + CREATED_US;
 	shard_hold(call);

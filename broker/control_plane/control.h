@@ -166,6 +166,7 @@ struct topics_wait {
 	const struct str *names;
 	size_t name_count;
 	struct str principal, host, client_id; /* who named them; null: the broker itself */
+	bool returns_at_once;
 
 	/* control's own */
 	struct list_node link;

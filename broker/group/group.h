@@ -69,6 +69,8 @@ struct leave_call {
 	struct coordinator_call call;
 	const struct leave_group_request *request;
 	struct leave_group_response *response;	/* error_code, members */
+	struct str client_id, client_host;
+	int32_t removed_count; /* result: the members of other clients */
 };
 void group_leave(struct coordinator *c, struct coordinator_call *call);
 

@@ -138,11 +138,11 @@ void history_record_change(struct shard *shard, const struct history_event *chan
 	history_add(shard, HISTORY_CHANGES, entry);
 }
 
-void history_log_change(const struct history_event *change)
+void history_log_change(const struct history_event *change, bool is_forwarded)
 {
 	struct history_entry *entry = entry_new(change);
 
-	change_log(&entry->event, ", forwarded");
+	change_log(&entry->event, is_forwarded ? ", forwarded" : "");
 	free(entry);
 }
 

@@ -64,7 +64,7 @@ void history_record_change(struct shard *shard, const struct history_event *chan
 void history_record_rebalance(struct shard *shard, const struct history_event *rebalance,
 			      struct str client_reason);
 
-/* For a change that another broker forwarded, and records. */
-void history_log_change(const struct history_event *change);
+/* Only logs. A forwarded change is recorded by the broker that received it. */
+void history_log_change(const struct history_event *change, bool is_forwarded);
 
 #endif

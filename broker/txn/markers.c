@@ -344,7 +344,7 @@ static void markers_answered(struct node_queues *queues, struct list_node *sent,
 
 static const struct node_queue_ops marker_ops = {
 	.api = API_WRITE_TXN_MARKERS,
-	.name = "txn-markers",
+	.name = "txn-markers", /* api/audit.c recognizes the client id by it */
 	.build = markers_build,
 	.answered = markers_answered,
 };

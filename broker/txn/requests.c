@@ -83,7 +83,7 @@ static enum kafka_error init_next(const struct txn *t, const struct init_produce
 }
 
 static enum kafka_error init_decide(struct txn_partition *tp, struct txn *t,
-				    const struct init_producer_id_call *i, struct txn_values *next,
+				    struct init_producer_id_call *i, struct txn_values *next,
 				    bool *needs_id)
 {
 	const struct init_producer_id_request *r = i->request;
@@ -109,6 +109,7 @@ static enum kafka_error init_decide(struct txn_partition *tp, struct txn *t,
 	if (t->now.state == TXN_ONGOING) {
 		enum kafka_error error = txn_fence(t);
 
+		i->has_aborted = error == KERR_NONE;
 		return error == KERR_NONE ? KERR_CONCURRENT_TRANSACTIONS : error;
 	}
 	return init_next(t, i, next, needs_id);

@@ -52,6 +52,7 @@ struct init_producer_id_call {
 	const struct init_producer_id_request *request; /* validated; has a transactional id */
 	struct init_producer_id_response *response;
 	struct fresh_id fresh;
+	bool has_aborted; /* result: an open transaction */
 };
 void txn_init_producer_id(struct coordinator *c, struct coordinator_call *call);
 

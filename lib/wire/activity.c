@@ -37,6 +37,8 @@ static const char *const kinds[] = {
 	TRIGGER_TOPICS_CHANGED,
 	TRIGGER_CONFIG_CHANGED,
 	TRIGGER_COORDINATOR,
+	ACTION_REMOVE_MEMBERS,
+	ACTION_ABORT_TRANSACTION,
 };
 
 int16_t activity_kind_of(const char *name)

@@ -27,6 +27,8 @@
 #define ACTION_UNREGISTER "unregister"
 #define ACTION_ADD_VOTER "add-voter"
 #define ACTION_REMOVE_VOTER "remove-voter"
+#define ACTION_REMOVE_MEMBERS "remove-members"
+#define ACTION_ABORT_TRANSACTION "abort-transaction"
 
 #define TRIGGER_JOINED "member-joined"
 /* With an unchanged subscription, as a classic group's leader does when topics change. */

@@ -269,6 +269,40 @@ AUTHORIZER=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAu
 	run ! grep 7654321 1.log 2.log
 }
 
+@test "broker: the log names who aborted a transaction or removed a member, but not their own ends" {
+	local name
+
+	node_format 1 kavka.auto.create.topics.wait=false group.initial.rebalance.delay.ms=0 \
+		transaction.state.log.{replication.factor,min.isr,num.partitions}=1 \
+		offsets.topic.{replication.factor,num.partitions}=1
+	node_start 1
+	job() { k "$@" --command-property client.id=job; }
+	job producer orders --transactional-id app --value 1
+	mkfifo input
+	"$KAVKA_BIN" producer orders -b "$BROKER" --transactional-id app --timeout 0 <>input 3>&- &
+	PIDS+=($!)
+	echo 2 >input
+	k consumer orders --group leaves --from-beginning --max-messages 2
+	job transactions abort --topic orders --partition 0 --start-offset 2
+	job transactions terminate app
+	for name in classic consumer; do
+		"$KAVKA_BIN" consumer orders -b "$BROKER" --group $name --from-beginning \
+			--command-property group.protocol=$name >$name.out 3>&- &
+		PIDS+=($!)
+		wait_for 60 test -s $name.out
+		kill -KILL $!
+		job streams-reset $name --force
+	done
+	sed -n 's/ by User:ANONYMOUS (host 127.0.0.1, client id job)//; s|.* broker/admin ||p' 1.log >changes
+	diff - changes <<-'EOF'
+		topic orders: create-topic: auto-created
+		topic orders: abort-transaction: partition 0
+		transactional id app: abort-transaction: fenced its producer
+		group classic: remove-members: 1 removed
+		group consumer: remove-members: 1 removed
+	EOF
+}
+
 @test "broker: the log names who deleted records, even if a follower made the request time out" {
 	node_format 1 broker.session.timeout.ms=600000
 	node_format 2

@@ -258,6 +258,22 @@ static enum kafka_error group_leave_one(struct group *g,
 	return KERR_NONE;
 }
 
+/* An administrator sends the same request as a member, but from another client, or names a static
+ * member by its instance id alone. */
+static bool leave_is_removal(const struct group *g, const struct leave_call *l, struct str id)
+{
+	const struct roster_member *modern = g->roster ? roster_member(g, id) : NULL;
+	const struct group_member *classic = group_member(g, id);
+
+	if (modern)
+		return !str_eq(modern->client_id, l->client_id) ||
+		       !str_eq(modern->client_host, l->client_host);
+	if (classic)
+		return !str_eq(classic->client_id, l->client_id) ||
+		       !str_eq(classic->client_host, l->client_host);
+	return id.len == 0;
+}
+
 static void leave_written(struct coordinator_wait *wait, enum kafka_error error)
 {
 	struct leave_call *l = CONTAINER_OF(wait, struct leave_call, call.wait);
@@ -288,6 +304,7 @@ void group_leave(struct coordinator *base, struct coordinator_call *call)
 				   sizeof(*out->members));
 	for (int32_t i = 0; i < r->members_count; i++) {
 		const struct leave_group_request_member_identity *who = &r->members[i];
+		bool is_removal = g && leave_is_removal(g, l, who->member_id);
 
 		/* The removal of one member may downgrade the group for the next. */
 		if (g && group_has_consumers(g)) {
@@ -296,6 +313,7 @@ void group_leave(struct coordinator *base, struct coordinator_call *call)
 			error = g ? group_leave_one(g, who) : KERR_UNKNOWN_MEMBER_ID;
 			classic_left = classic_left || error == KERR_NONE;
 		}
+		l->removed_count += is_removal && error == KERR_NONE;
 		out->members[out->members_count++] = (struct leave_group_response_member_response){
 			.member_id = who->member_id,
 			.group_instance_id = who->group_instance_id,
