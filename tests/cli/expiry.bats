@@ -66,8 +66,7 @@ ids_have_expired()
 	background copy copy "$T" "$T-copy" --follow
 	echo 1 | tee lines >input
 	worker_start one distributed "group.id=$T" exactly.once.source.support=enabled
-	# The leader's own id may have expired already.
-	wait_for 60 connector_put tail connector.class=FileStreamSource "file=$PWD/lines" "topic=$T-lines"
+	connector_put tail connector.class=FileStreamSource "file=$PWD/lines" "topic=$T-lines"
 	for name in "$T"{,-copy,-lines,-moved}; do
 		wait_for 60 has "$name" 1
 	done
@@ -77,6 +76,8 @@ ids_have_expired()
 		wait_for 60 has "$name" "1 2 3"
 	done
 	grep -rq "restarting from the committed offsets" "$(worker_dir one)"
+	# The id of the leader has expired too.
+	rest_settled DELETE /connectors/tail
 	[ -z "$(cat input.log copy.log)" ]
 }
 

@@ -272,9 +272,12 @@ int topic_log_claim(struct topic_log *log, struct err *err)
 
 	int rc = log_new_producer(log, err);
 
+	if (rc < 0)
+		return rc;
+	/* The owner reads to the end before it writes, so it has an expired successor's records. */
+	producer_resend_after_expiry(log->producer);
 	/* A transaction is always open; brokers learn of it only with its first record. */
-	if (rc == 0)
-		rc = producer_begin(log->producer, err);
+	rc = producer_begin(log->producer, err);
 	if (rc < 0)
 		log_drop_producer(log);
 	return rc;
