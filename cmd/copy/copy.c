@@ -187,12 +187,11 @@ static uint32_t copy_hash_option(const char *name, const char *value)
 }
 
 /* Stored with the offsets, so it must not change between releases. A sum ignores the order. */
-static uint32_t copy_filter_id(const struct copy_args *args)
+static uint32_t copy_filter_id(const struct selection_args *s, const char *pipe)
 {
-	const struct selection_args *s = &args->selection;
 	uint32_t sum = copy_hash_option("key", s->key) + copy_hash_option("grep", s->grep) +
 		       copy_hash_option("grep-key", s->grep_key) + copy_hash_option("jq", s->jq) +
-		       copy_hash_option("pipe", args->pipe);
+		       copy_hash_option("pipe", pipe);
 
 	for (size_t i = 0; i < s->has_headers.count; i++)
 		sum += copy_hash_option("has-header", s->has_headers.items[i]);
@@ -288,7 +287,8 @@ static int copy_options(struct copy *c, struct err *err)
 			opt_given_count(run, "to-bootstrap-server to-config to-profile") == 0,
 		.follows = args->follow,
 		.is_dry = args->dry_run,
-		.filter_id = copy_filter_id(args),
+		.selection_id = copy_filter_id(&args->selection, NULL),
+		.filter_id = copy_filter_id(&args->selection, args->pipe),
 		.records_max = args->max_messages,
 		.transaction_records = args->transaction_records,
 		.pipe = args->pipe,

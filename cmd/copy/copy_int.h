@@ -231,6 +231,7 @@ struct copying {
 	bool is_until_future; /* options.until is a time that had not come when it was planned */
 	bool is_stopping;
 	bool is_transactional_id_checked;
+	bool has_pipe_filtered; /* its command has printed fewer records than it read */
 	bool is_repetition_noted, is_partitioner_noted;
 	bool must_fence; /* an earlier session may have left a transaction open */
 	int64_t copied_count;
@@ -391,6 +392,8 @@ enum commit_outcome { COMMIT_DONE, COMMIT_FAILED, COMMIT_UNKNOWN };
 void checkpoint_finish(struct copying *c, enum commit_outcome outcome);
 
 /* resume.c */
+/* The filter to commit with the offset; 0: none. */
+uint32_t resume_filter_id(const struct copying *c, const struct copy_part *part);
 /* For each partition with an offset of this copy, before resume_report_start(). */
 void resume_inspect(struct copying *c, const struct copy_part *part, int64_t committed_offset);
 void resume_report_start(struct copying *c);

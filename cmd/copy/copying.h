@@ -48,6 +48,7 @@ struct copy_options {
 	/* Partitions that exist at the start and have no committed offset begin at their end. */
 	bool resets_to_end;
 	struct selector *selector; /* NULL: all records */
+	uint32_t selection_id;     /* a hash of the selection; 0: there is none */
 	uint32_t filter_id;        /* a hash of the selection and `pipe`; 0: there is neither */
 	int64_t records_max;       /* -1: no limit */
 	int64_t transaction_records;

@@ -6,13 +6,15 @@
  * It precedes the stamp because release 0.5.0 continues at an offset without a stamp, but starts
  * over at one with an unknown suffix.
  *
- * Release 0.7.0 finds the stamp only directly after these four int64 fields, but ignores the upper
- * 32 bits of CRC. They hold the time at which the copy was last caught up (tombstones.c), in
- * unsigned seconds since 1970, or 0. It is rounded down, so that a short delete.retention.ms causes
- * a warning up to a second early rather than none.
+ * There is no room for a fifth field. Release 0.7.0 finds the stamp only directly after these four,
+ * and would lose a copy's layout and target after a downgrade, or in a group of both releases. So
+ * two more values are packed where it ignores them:
  *
- * That release also ignores a negative TIMESTAMP. For a copy with a filter (resume.c), its bits are
- * binary 10, 20 of options.filter_id, and 42 of the timestamp, which is 0 if it does not fit.
+ * - The upper 32 bits of CRC are the time at which the copy was last caught up (tombstones.c), in
+ *   unsigned seconds since 1970, or 0. It is rounded down, so that a short delete.retention.ms
+ *   causes a warning up to a second early rather than none.
+ * - With a filter, TIMESTAMP is negative: binary 10, 20 bits of resume_filter_id(), and 42 of the
+ *   timestamp, which is 0 if it does not fit.
  *
  * If there is a time or a filter but no record, COMMITTED-OFFSET is -1, which matches no offset. */
 #include "cmd/copy/copy_int.h"
@@ -76,6 +78,7 @@ static int64_t timestamp_unpack(int64_t field, uint32_t *filter_id)
 const char *history_format(struct copying *c, struct copy_part *part, struct arena *arena)
 {
 	const struct last_record *last = &part->last;
+	const uint32_t filter_id = resume_filter_id(c, part);
 	const uint64_t time_bits = (uint64_t)(tombstones_caught_up_ms(part) / 1000)
 				   << CAUGHT_UP_SHIFT;
 
@@ -86,11 +89,11 @@ const char *history_format(struct copying *c, struct copy_part *part, struct are
 		return arena_printf(arena,
 				    PREFIX "%" PRId64 ",%" PRId64 ",%" PRId64 ",%" PRId64 " ",
 				    part->next_offset, last->offset,
-				    timestamp_pack(last->digest.timestamp, c->options.filter_id),
+				    timestamp_pack(last->digest.timestamp, filter_id),
 				    (int64_t)(time_bits | last->digest.crc));
-	if (time_bits != 0 || c->options.filter_id != 0)
+	if (time_bits != 0 || filter_id != 0)
 		return arena_printf(arena, PREFIX "-1,0,%" PRId64 ",%" PRId64 " ",
-				    timestamp_pack(0, c->options.filter_id), (int64_t)time_bits);
+				    timestamp_pack(0, filter_id), (int64_t)time_bits);
 	return "";
 }
 

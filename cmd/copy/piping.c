@@ -377,6 +377,7 @@ static int send_lines(struct copying *c, const struct out *output, struct err *e
 	/* A command such as jq -c joins the lines again. */
 	if (c->printed_count > c->taken_count)
 		to->harms.pending[HARM_SPLIT_VALUE] += c->input.multiline_count;
+	c->has_pipe_filtered |= rc == 0 && c->printed_count < c->taken_count;
 	return rc;
 }
 

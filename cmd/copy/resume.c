@@ -4,12 +4,21 @@
 
 #include <inttypes.h>
 
+/* A command counts as a filter only once it has dropped a record. One that only transforms them may
+ * differ in every run, as with a date in it. */
+uint32_t resume_filter_id(const struct copying *c, const struct copy_part *part)
+{
+	if (c->has_pipe_filtered || part->committed_filter_id == c->options.filter_id)
+		return c->options.filter_id;
+	return c->options.selection_id;
+}
+
 void resume_inspect(struct copying *c, const struct copy_part *part, int64_t committed_offset)
 {
 	const struct copy_target *target = part->topic->target;
 	const uint32_t old_filter = part->committed_filter_id, filter = c->options.filter_id;
 	/* A run without a filter has left nothing out. */
-	const bool has_other_filter = old_filter != 0 && old_filter != filter;
+	const bool has_other_filter = old_filter != 0 && old_filter != resume_filter_id(c, part);
 
 	if (c->resume.is_inspected || part->is_skipped)
 		return;

@@ -110,6 +110,17 @@ load transfer
 	is_silent "$@" --grep 4
 }
 
+@test "copy: another --pipe is reported only if the previous one has dropped records" {
+	create a "$T"
+	set -- a copy "$T" "$T-to" --group "$T" --grep .
+	is_silent "$@" --pipe 'sed s/^/monday/'
+	is_silent "$@" --pipe 'sed s/^/tuesday/'
+	add a "$T" 4 5
+	is_silent "$@" --pipe 'sed /4/d'
+	is_silent "$@" --pipe 'sed /4/d'
+	warns "group $T resumes after records" "$@" --pipe 'sed /5/d'
+}
+
 @test "copy and --exec warn of a start position before their committed offsets" {
 	create a "$T"
 	set -- a copy "$T" "$T-to"
