@@ -1,7 +1,6 @@
 /* Chooses the records whose schema ids are checked: see schema/id_check.h. */
 #include "cmd/copy/copy_int.h"
 
-#include "base/mem.h"
 #include "transfer/log_sample.h"
 
 #define CHECKED_BATCHES 32
@@ -57,7 +56,6 @@ int ids_preview(struct copying *c, struct err *err)
 				    .record_count = SAMPLE_RECORD_COUNT,
 				    .visit = ids_visit,
 				    .ctx = c};
-	size_t cap = 0;
 	int rc;
 
 	/* A dry run does not know what a filter or a command would write. */
@@ -69,17 +67,12 @@ int ids_preview(struct copying *c, struct err *err)
 		for (int32_t j = 0; j < t->part_count; j++) {
 			const struct copy_part *part = &t->parts[j];
 
-			if (!part->is_positioned || part->next_offset >= part->end_offset)
-				continue;
-			sample.parts = grow_array(sample.parts, sample.part_count, &cap,
-						  sizeof(*sample.parts));
-			sample.parts[sample.part_count++] =
-				(struct position){.topic = t->name, .partition = j};
+			if (part->is_positioned && part->next_offset < part->end_offset)
+				log_sample_add(&sample, t->name, j);
 		}
 	}
 	rc = log_sample_read(&sample, err);
 	if (rc == 0)
 		id_check_flush(c->options.id_check);
-	free(sample.parts);
 	return rc;
 }

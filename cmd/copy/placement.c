@@ -84,7 +84,6 @@ int placement_sample_target(struct copying *c, const struct copy_topic *t, struc
 {
 	struct copy_target *target = t->target;
 	struct log_sample sample = {.client = c->target.client,
-				    .part_count = (size_t)target->partition_count,
 				    .parts_max = SAMPLE_PARTS_MAX,
 				    .record_count = SAMPLE_RECORD_COUNT,
 				    .visit = target_key_add,
@@ -94,9 +93,8 @@ int placement_sample_target(struct copying *c, const struct copy_topic *t, struc
 	    harms_is_resumed(c, t))
 		return 0;
 	target->is_sampled = true;
-	sample.parts = arena_array(&c->session_arena, sample.part_count, sizeof(*sample.parts));
 	for (int32_t i = 0; i < target->partition_count; i++)
-		sample.parts[i] = (struct position){.topic = target->name, .partition = i};
+		log_sample_add(&sample, target->name, i);
 	return log_sample_read(&sample, err);
 }
 

@@ -3,7 +3,6 @@
 #include "cmd/cli/records/registry_opts.h"
 #include "cmd/migrate/migrate_int.h"
 
-#include "base/mem.h"
 #include "schema/id_check.h"
 #include "transfer/log_sample.h"
 
@@ -45,23 +44,17 @@ int schema_ids_check(struct migrate *m, struct err *err)
 				    .visit = schema_ids_visit,
 				    .ctx = check};
 	struct transfer_topic *const *topics;
-	size_t count = transfer_topics(m->transfer, &topics), cap = 0;
+	size_t count = transfer_topics(m->transfer, &topics);
 	int rc;
 
 	if (!check)
 		return 0;
-	for (size_t i = 0; i < count; i++) {
-		for (int32_t j = 0; j < topics[i]->part_count; j++) {
-			sample.parts = grow_array(sample.parts, sample.part_count, &cap,
-						  sizeof(*sample.parts));
-			sample.parts[sample.part_count++] =
-				(struct position){.topic = topics[i]->name, .partition = j};
-		}
-	}
+	for (size_t i = 0; i < count; i++)
+		for (int32_t j = 0; j < topics[i]->part_count; j++)
+			log_sample_add(&sample, topics[i]->name, j);
 	rc = log_sample_read(&sample, err);
 	if (rc == 0)
 		id_check_flush(check);
-	free(sample.parts);
 	id_check_free(check);
 	return rc;
 }

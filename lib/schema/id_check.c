@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "schema/config.h"
+#include "schema/record_id.h"
 #include "schema/serde_int.h"
 #include "wire/batch.h"
 
@@ -234,7 +235,7 @@ void id_check_defer(struct id_check *check, struct id_route route, const struct 
 	for (enum serde_part part = SERDE_KEY; part <= SERDE_VALUE && id_check_is_active(check);
 	     part++) {
 		const struct slice bytes = part == SERDE_KEY ? record->key : record->value;
-		const struct slice header = part_header(&check->source->parts[part], record);
+		const struct slice header = record_id_header(record, part);
 		const struct slice frame = header.data ? header : bytes;
 		struct id_set *set;
 

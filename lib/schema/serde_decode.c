@@ -11,7 +11,7 @@
 
 #define SAY_PLACE "schema"
 
-struct slice part_header(const struct part *p, const struct record *record)
+static struct slice part_header(const struct part *p, const struct record *record)
 {
 	return record_id_header(record, p->word[0] == 'k' ? SERDE_KEY : SERDE_VALUE);
 }

@@ -82,9 +82,6 @@ struct serde {
 enum avro_style serde_avro_style(const struct serde *s);
 /* The variant of the JSON mapping that a part is shown in. */
 enum protobuf_style part_mapping(const struct serde *s, const struct part *p);
-/* The record header with the schema id, if any; the payload then has no frame. The last such header
- * wins. */
-struct slice part_header(const struct part *p, const struct record *record);
 /* Warns once for each rule, which may be NULL. */
 void part_report_rule(struct serde *s, struct part *p, const char *rule, const char *effect);
 /* 0, or E_MALFORMED if the part's format needs another kind of schema. */

@@ -1,5 +1,6 @@
 #include "transfer/log_sample.h"
 
+#include "base/mem.h"
 #include "client/admin/peek.h"
 #include "client/denials.h"
 #include "transfer/planner.h"
@@ -9,6 +10,12 @@
 /* Bounds the bytes where records are large, aborted or compacted away. */
 #define FETCH_ROUNDS_MAX 3
 
+void log_sample_add(struct log_sample *s, struct str topic, int32_t partition)
+{
+	s->parts = grow_array(s->parts, s->part_count, &s->part_cap, sizeof(*s->parts));
+	s->parts[s->part_count++] = (struct position){.topic = topic, .partition = partition};
+}
+
 /* Every topic's first partition precedes any topic's second. */
 static int index_order(const void *left, const void *right)
 {
@@ -17,8 +24,8 @@ static int index_order(const void *left, const void *right)
 	return a->partition - b->partition;
 }
 
-static void sample_add(struct peek *peek, const struct position *part, int64_t offset,
-		       int64_t end_offset)
+static void sample_add_range(struct peek *peek, const struct position *part, int64_t offset,
+			     int64_t end_offset)
 {
 	if (offset < end_offset)
 		peek->targets[peek->count++] = (struct peek_target){
@@ -54,9 +61,9 @@ static int sample_plan(const struct log_sample *s, struct peek *peek, struct are
 
 		if (ends[i].error || start_offset >= end_offset)
 			continue;
-		sample_add(peek, &ends[i], tail_offset, end_offset);
-		sample_add(peek, &ends[i], start_offset,
-			   MIN(start_offset + s->record_count, tail_offset));
+		sample_add_range(peek, &ends[i], tail_offset, end_offset);
+		sample_add_range(peek, &ends[i], start_offset,
+				 MIN(start_offset + s->record_count, tail_offset));
 		left_count--;
 	}
 	return 0;
@@ -92,5 +99,6 @@ int log_sample_read(struct log_sample *sample, struct err *err)
 		rc = peek_run(&peek, &ignored);
 	denials_end_probe();
 	arena_fini(&arena);
+	free(sample->parts);
 	return rc == E_INTERRUPTED ? err_set(err, rc, "%s", err_text(rc)) : 0;
 }

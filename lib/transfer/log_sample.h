@@ -9,17 +9,20 @@ struct record;
 
 struct log_sample {
 	struct client *client;
-	/* Topics and partitions, otherwise zeroed. They are reordered and overwritten. */
-	struct position *parts;
-	size_t part_count;
 	/* Of the partitions with records, so many are read: those with the lowest indexes. */
 	size_t parts_max;
 	int64_t record_count; /* at each end of a partition */
 	/* Borrows the record, and must not block: it runs in the client's loop. */
 	void (*visit)(void *ctx, struct str topic, int32_t partition, const struct record *r);
 	void *ctx;
+
+	/* private */
+	struct position *parts;
+	size_t part_count, part_cap;
 };
 
+/* Borrows the name until log_sample_read(), which must follow once. */
+void log_sample_add(struct log_sample *s, struct str topic, int32_t partition);
 /* Waits. 0 or E_INTERRUPTED. */
 MUST_USE int log_sample_read(struct log_sample *sample, struct err *err);
 
