@@ -2,6 +2,7 @@
  */
 #include "api/audit.h"
 #include "api/handlers.h"
+#include "base/affix.h"
 #include "group/group.h"
 #include "metadata/image.h"
 #include "request/authorize.h"
@@ -60,8 +61,10 @@ static void commit_add_topic(struct request *r, struct offset_commit_call *c,
 static void commit_finish(struct request *r, struct coordinator_call *call)
 {
 	const struct offset_commit_call *c = CONTAINER_OF(call, struct offset_commit_call, call);
+	/* The default client id of Apache's and kavka's tools needs no further evidence. */
+	bool is_reset = c->is_reset || str_starts_with(r->client_id, STR_LIT("adminclient-"));
 
-	if (c->is_reset && message_has_error(r->api->response, r->response, KERR_NONE))
+	if (is_reset && message_has_error(r->api->response, r->response, KERR_NONE))
 		audit_change(r, ACTION_RESET_OFFSETS, ACL_GROUP, c->request->group_id, "");
 }
 

@@ -267,6 +267,8 @@ AUTHORIZER=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAu
 	EOF
 	grep -F "broker 2: alter-configs$who, forwarded)" 1.log
 	run ! grep 7654321 1.log 2.log
+	k groups reset new --topic typo --to-latest --execute
+	grep 'group new: reset-offsets by' 1.log 2.log
 }
 
 @test "broker: the log names who aborted a transaction or removed a member, but not their own ends" {
