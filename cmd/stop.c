@@ -41,8 +41,7 @@ static const struct opt stop_opts[] = {
 };
 
 static const struct example stop_examples[] = {
-	{"kavka stop", "stop all brokers on this machine"},
-	{"kavka stop --node-id 2", "stop one node"},
+	{"kavka stop --node-id 2", "stop one broker; the default is all local ones"},
 	{0},
 };
 

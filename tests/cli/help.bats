@@ -76,6 +76,30 @@ best()
 		connect from another host|--listen :9092
 		mutual tls|kavka broker server.properties
 		auto.create.topics.enable|kavka broker server.properties
+		too many open files|ulimit -n
+		broker won't start|kavka broker --check
+		start a broker|broker:
+		migrate from zookeeper|kavka migrate
+		gitops|kavka apply
+		corrupt log|kavka repair
+		shut down a broker|kavka stop --node-id
+	END
+}
+
+@test "help: a destructive result is a dry run, and a harmless one is not" {
+	local question line
+
+	while IFS='|' read -r question line; do
+		run -0 kavka help --search "$question"
+		grep -qFx "  kavka $line" <<<"$output" || { show; return 1; }
+	done <<-END
+		delete records before a date|delete-records -t orders --before 2026-01-31 --dry-run
+		rewind the group|groups reset billing -t orders --to-earliest --dry-run
+		retention.ms|configs set orders retention.ms=VALUE --dry-run
+		prune|apply cluster.yaml --prune --dry-run
+		change replication factor|reassign -t orders --replication-factor 3 --dry-run
+		list reassignments|reassign --list
+		create a topic|topics create orders -p 3
 	END
 }
 

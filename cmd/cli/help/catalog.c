@@ -18,7 +18,7 @@
 
 #define WEIGHT_TASK 1.3 /* commands, verbs and examples */
 #define WEIGHT_COMMON 1.15
-#define WEIGHT_OPTION 0.95
+#define WEIGHT_OPTION 0.9
 #define WEIGHT_RARE 0.8
 
 /* These repeat the vocabulary of the everyday commands, and would crowd them out. */
@@ -26,10 +26,17 @@
 	"api cat client-metrics console help lab metadata-shell run share-consumer streams-reset " \
 	"verify zookeeper"
 
+/* These select something in place of an example's topic or group. */
+#define SELECTING_OPTIONS \
+	"all-groups broker broker-defaults broker-logger client client-defaults client-metrics " \
+	"entity-default entity-name entity-type include ip ip-defaults topic-id user " \
+	"user-defaults"
+
 static void catalog_add(struct catalog *cat, struct catalog_entry entry)
 {
 	struct catalog_entry *copy = arena_memdup(cat->arena, &entry, sizeof(entry));
 
+	copy->line = example_as_dry_run(cat->arena, entry.line);
 	if (cat->last)
 		cat->last->next = copy;
 	else
@@ -45,26 +52,40 @@ static const char *or_empty(const char *text)
 
 /* ---- Commands ---------------------------------------------------------------------------- */
 
+static const char *keywords_of(const char *title)
+{
+	static const char *const rows[][2] = {
+#define KEYWORDS(title, words) {title, words},
+#include "cmd/cli/help/keywords.def"
+#undef KEYWORDS
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+		if (strcmp(rows[i][0], title) == 0)
+			return rows[i][1];
+	return NULL;
+}
+
 /* An example with the option, or else the first example extended by it, or else the help. */
 static const char *option_line(struct arena *a, const struct catalog_entry *owner,
 			       const struct example *examples, const struct opt *o)
 {
-	const char *flag = arena_printf(a, "--%s", o->name);
 	const char *others = strstr(owner->line, " -");
 	char *placeholder;
 
 	for (const struct example *e = examples; e->line; e++)
-		if (word_in(e->line, flag, strlen(flag)))
+		if (example_has_option(e->line, o->name))
 			return e->line;
-	/* The example's own options might conflict with this one. */
-	if (o->needs || (others && strcmp(others, " --dry-run") != 0))
+	/* The example's own arguments might conflict with this one. */
+	if (o->needs || word_in(SELECTING_OPTIONS, o->name, strlen(o->name)) ||
+	    (others && strcmp(others, " --dry-run") != 0))
 		return arena_printf(a, "kavka help %s --all", owner->title);
 	if (!o->arg)
-		return arena_printf(a, "%s %s", owner->line, flag);
+		return arena_printf(a, "%s --%s", owner->line, o->name);
 	placeholder = arena_strdup(a, strpbrk(o->arg, " [|(") ? "value" : o->arg);
 	for (char *at = placeholder; *at; at++)
 		*at = (char)toupper((unsigned char)*at);
-	return arena_printf(a, "%s %s %s", owner->line, flag, placeholder);
+	return arena_printf(a, "%s --%s %s", owner->line, o->name, placeholder);
 }
 
 /* Adds a command, or one of its verbs, with its examples and options. */
@@ -80,7 +101,7 @@ static void catalog_add_command(struct catalog *cat, const struct command *c,
 			     or_empty(self->alias ? self->alias : c->alias));
 	double scale = word_in(SPECIALIZED_COMMANDS, c->name, strlen(c->name)) ? WEIGHT_RARE : 1;
 	struct catalog_entry owner = {title,
-				      {title, self->summary, names},
+				      {title, self->summary, names, keywords_of(title)},
 				      examples->line,
 				      .weight = scale * WEIGHT_TASK};
 
@@ -126,7 +147,7 @@ static void catalog_add_synonym(struct catalog *cat, const char *word)
 	for (const struct catalog_entry *e = cat->first; e; e = e->next) {
 		if (strcmp(e->title, hint.command + strlen("kavka ")) == 0) {
 			catalog_add(cat, (struct catalog_entry){e->title,
-								{word, e->fields[CATALOG_TEXT], ""},
+								{word, e->fields[CATALOG_TEXT]},
 								hint.line,
 								.weight = WEIGHT_COMMON});
 			return;
@@ -206,6 +227,7 @@ static const char *error_line(const char *name)
 		{"NOT_ENOUGH_REPLICAS", "kavka topics describe --under-min-isr-partitions"},
 		{"OFFSET_OUT_OF_RANGE", "kavka groups reset billing --to earliest"},
 		{"REPLICATION_FACTOR", "kavka cluster list-endpoints"},
+		{"CORRUPT", "kavka repair"},
 		{"TOKEN", "kavka tokens list"},
 		{"AUTHORIZATION", "kavka acls check orders -g billing"},
 		{"REASSIGNMENT", "kavka reassign --list"},
@@ -251,7 +273,8 @@ static void catalog_add_errors(struct catalog *cat)
 					 arena_printf(cat->arena, "%s (error %d)", name, codes[i]),
 					 {name, kafka_error_text(codes[i]), exception},
 					 error_line(name),
-					 .weight = WEIGHT_RARE});
+					 .weight = WEIGHT_RARE,
+					 .is_problem = true});
 	}
 }
 
@@ -264,7 +287,8 @@ static void catalog_add_causes(struct catalog *cat)
 				   arena_printf(cat->arena, "%s %s", r->symptom, r->explanation),
 				   "why client"},
 			.line = "kavka doctor",
-			.weight = WEIGHT_COMMON,
+			.weight = 1,
+			.is_problem = true,
 		};
 
 		if (r->scope == SCOPE_GROUP) {
@@ -276,6 +300,19 @@ static void catalog_add_causes(struct catalog *cat)
 		}
 		catalog_add(cat, entry);
 	}
+}
+
+static void catalog_add_symptoms(struct catalog *cat)
+{
+	static const struct catalog_entry symptoms[] = {
+#define SYMPTOM(title, advice, keywords, words) \
+	{title, {title, advice, NULL, keywords}, "kavka " words, .weight = 1, .is_problem = true},
+#include "cmd/cli/help/symptoms.def"
+#undef SYMPTOM
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(symptoms); i++)
+		catalog_add(cat, symptoms[i]);
 }
 
 struct catalog catalog_collect(struct arena *a, const char *query)
@@ -293,5 +330,6 @@ struct catalog catalog_collect(struct arena *a, const char *query)
 	catalog_add_configs(&cat);
 	catalog_add_errors(&cat);
 	catalog_add_causes(&cat);
+	catalog_add_symptoms(&cat);
 	return cat;
 }

@@ -1,22 +1,26 @@
 /* Everything that the help's search can find. It is collected for each search from the tables of
- * commands, configs, error codes and doctor's rules. */
+ * commands, configs, error codes, symptoms and doctor's rules. */
 #ifndef KAVKA_CMD_CLI_HELP_CATALOG_H
 #define KAVKA_CMD_CLI_HELP_CATALOG_H
 
 #include "base/arena.h"
 
+#include <stdbool.h>
+
 enum catalog_field {
 	CATALOG_NAME,
 	CATALOG_TEXT,    /* printed after the title */
 	CATALOG_CONTEXT, /* other names, and what the entry belongs to */
+	CATALOG_KEYWORDS,
 	CATALOG_FIELD_COUNT,
 };
 
 struct catalog_entry {
 	const char *title;
-	const char *fields[CATALOG_FIELD_COUNT]; /* never NULL */
-	const char *line;                        /* to run */
+	const char *fields[CATALOG_FIELD_COUNT]; /* the last two may be NULL */
+	const char *line;                        /* to run; a dry run where there is one */
 	double weight; /* how likely such an entry is wanted; 1 for an ordinary config */
+	bool is_problem;
 	struct catalog_entry *next;
 };
 

@@ -1,11 +1,14 @@
 #include "cmd/cli/help/examples.h"
 
+#include "cmd/cli/help/opt_sections.h"
 #include "cmd/cli/verb.h"
 
+#include "base/affix.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "output/print.h"
 
+#include <stdio.h>
 #include <string.h>
 
 static const struct example further_examples[] = {
@@ -17,16 +20,66 @@ static const struct example further_examples[] = {
 	{0},
 };
 
-static bool example_runs(struct arena *a, const char *line, const struct command *c,
-			 const struct command *verb)
-{
-	const char *word = line + strlen("kavka ");
-	size_t len = strcspn(word, " ");
+/* These have a --dry-run, but neither remove nor replace anything. */
+#define ADDITIVE_COMMANDS "copy lab producer"
+#define ADDITIVE_VERBS "add create"
 
-	if (!word_in(c->name, word, len))
+/* The command that a line runs, or NULL if this build lacks it. */
+static const struct command *example_command(const char *line, const struct command **verb)
+{
+	char name[64] = "", word[64] = "";
+	const struct command *c;
+
+	(void)sscanf(line, "kavka %63s %63s", name, word);
+	c = command_find(name);
+	*verb = c ? verb_find(c, word) : NULL;
+	return c;
+}
+
+static bool example_runs(const char *line, const struct command *c, const struct command *verb)
+{
+	const struct command *found;
+
+	return text_starts_with(line + strlen("kavka "), c->name) &&
+	       example_command(line, &found) == c && found == verb;
+}
+
+bool example_has_option(const char *line, const char *names)
+{
+	for (const char *at = strstr(line, " --"); at; at = strstr(at, " --")) {
+		at += strlen(" --");
+		if (word_in(names, at, strcspn(at, " ")))
+			return true;
+	}
+	return false;
+}
+
+static bool example_needs_dry_run(struct arena *a, const char *line)
+{
+	const struct command *verb, *c = example_command(line, &verb);
+	const struct opt *dry_run;
+
+	if (!c || (c->verbs && !verb) || word_in(ADDITIVE_COMMANDS, c->name, strlen(c->name)) ||
+	    (verb && word_in(ADDITIVE_VERBS, verb->name, strlen(verb->name))) ||
+	    example_has_option(line, "dry-run verify"))
 		return false;
-	word += len + (word[len] == ' ');
-	return verb_find(c, arena_strndup(a, word, strcspn(word, " "))) == verb;
+	if (verb)
+		c = verb_as_command(a, c, verb);
+	dry_run = opt_find(c->opts, "dry-run", strlen("dry-run"));
+	return dry_run && opt_is_listed(dry_run) &&
+	       (!dry_run->needs || example_has_option(line, dry_run->needs));
+}
+
+const char *example_as_dry_run(struct arena *a, const char *line)
+{
+	const char *execute = strstr(line, " --execute");
+
+	if (!example_needs_dry_run(a, line))
+		return line;
+	if (execute)
+		return arena_printf(a, "%.*s%s --dry-run", (int)(execute - line), line,
+				    execute + strlen(" --execute"));
+	return arena_printf(a, "%s --dry-run", line);
 }
 
 const struct example *examples_of(struct arena *a, const struct command *c,
@@ -40,7 +93,7 @@ const struct example *examples_of(struct arena *a, const struct command *c,
 	out_init(&found, 1 << 20);
 	for (size_t i = 0; i < ARRAY_LEN(tables); i++)
 		for (const struct example *e = tables[i]; e && e->line; e++)
-			if (example_runs(a, e->line, c, verb))
+			if (example_runs(e->line, c, verb))
 				out_bytes(&found, e, sizeof(*e));
 	out_bytes(&found, &end, sizeof(end));
 	result = arena_memdup(a, found.data, found.len);

@@ -8,6 +8,11 @@
 const struct example *examples_of(struct arena *a, const struct command *c,
 				  const struct command *verb);
 
+/* Whether the line has one of these long options, which are separated by blanks. */
+bool example_has_option(const char *line, const char *names);
+/* The line with --dry-run, if it may remove or replace something and accepts that option. */
+const char *example_as_dry_run(struct arena *a, const char *line);
+
 /* Prints the tables of docs/commands.md for one section of the help. */
 void examples_print_markdown(struct arena *a, enum section section);
 

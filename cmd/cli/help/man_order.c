@@ -10,6 +10,8 @@
 #include "cmd/cli/command.h"
 #include "cmd/cli/help/man.h"
 
+#include "base/affix.h"
+
 #include <string.h>
 
 /* In the order of the output. */
@@ -23,11 +25,6 @@ enum page_part {
 	PART_COUNT
 };
 
-static bool line_starts(struct str line, const char *prefix)
-{
-	return (size_t)line.len >= strlen(prefix) && memcmp(line.data, prefix, strlen(prefix)) == 0;
-}
-
 static void page_split(const char *page, struct out parts[PART_COUNT])
 {
 	enum page_part part = PART_HEAD;
@@ -37,8 +34,8 @@ static void page_split(const char *page, struct out parts[PART_COUNT])
 		struct str line = {.data = page, .len = strcspn(page, "\n")};
 
 		page += line.len + (page[line.len] == '\n');
-		depth += line_starts(line, ".Bl") || line_starts(line, ".Bd");
-		depth -= line_starts(line, ".El") || line_starts(line, ".Ed");
+		depth += text_starts_with(line.data, ".Bl") || text_starts_with(line.data, ".Bd");
+		depth -= text_starts_with(line.data, ".El") || text_starts_with(line.data, ".Ed");
 		if (str_is(line, ".Sh EXAMPLES")) {
 			part = PART_EXAMPLES;
 			continue;
@@ -47,10 +44,10 @@ static void page_split(const char *page, struct out parts[PART_COUNT])
 			part = PART_INTRO;
 		} else if (str_is(line, ".Sh OPTIONS")) {
 			part = PART_OPTIONS;
-		} else if (line_starts(line, ".Sh ") && part != PART_HEAD) {
+		} else if (text_starts_with(line.data, ".Sh ") && part != PART_HEAD) {
 			part = PART_REST;
 		} else if (part == PART_INTRO && depth == 0 &&
-			   (str_is(line, ".Pp") || line_starts(line, ".Ss "))) {
+			   (str_is(line, ".Pp") || text_starts_with(line.data, ".Ss "))) {
 			part = PART_DETAILS;
 			out_text(&parts[part], ".Sh DETAILS\n");
 			if (str_is(line, ".Pp"))

@@ -1,8 +1,8 @@
 /* Each term of the query scores its best match in an entry: more in the name than in the text, more
  * in a short field, and more for itself than for a synonym. Terms are weighted by their inverse
  * document frequency. The sum is scaled by the share of the query that the entry covers, and raised
- * by the share of its name that the query covers. With a few thousand entries, a scan is fast
- * enough, so there is no index. */
+ * by the share of its name that the query covers. A query that describes a problem favors errors,
+ * symptoms and causes. With a few thousand entries, a scan is fast enough, so there is no index. */
 #include "cmd/cli/help/search.h"
 
 #include "cmd/cli/command.h"
@@ -25,6 +25,7 @@
 #define SYNONYM_WEIGHT 0.75
 #define LENGTH_PENALTY 0.02 /* for each term of a field */
 #define NAME_BONUS 0.4
+#define PROBLEM_BONUS 0.35
 #define PHRASE_BONUS 0.1     /* for each pair of terms that is adjacent in both */
 #define REPEAT_WEIGHT 0.75   /* of an entry whose title or line is already shown */
 #define SCORE_RATIO_MIN 0.25 /* relative to the best result */
@@ -33,6 +34,7 @@ static const double field_weights[CATALOG_FIELD_COUNT] = {
 	[CATALOG_NAME] = 1,
 	[CATALOG_TEXT] = 0.85,
 	[CATALOG_CONTEXT] = 0.75,
+	[CATALOG_KEYWORDS] = 0.9,
 };
 
 struct document {
@@ -53,6 +55,7 @@ struct search {
 	size_t document_count;
 	struct query_term terms[QUERY_TERMS_MAX];
 	unsigned term_count;
+	bool is_problem;
 };
 
 /* ---- Ranking ----------------------------------------------------------------------------- */
@@ -136,6 +139,8 @@ static double search_score(const struct search *s, const struct document *d)
 			best = fmax(best, term_similarity(&s->terms[t], name.items[i]));
 		bonus += NAME_BONUS * covered * best / name.count;
 	}
+	if (s->is_problem && d->entry->is_problem)
+		bonus += PROBLEM_BONUS;
 	return sum * sqrt(covered) * bonus * d->entry->weight;
 }
 
@@ -150,10 +155,12 @@ static void search_init(struct search *s, struct arena *a, const char *query)
 
 		d->entry = e;
 		for (unsigned f = 0; f < CATALOG_FIELD_COUNT; f++)
-			d->fields[f] = terms_of(a, e->fields[f]);
+			d->fields[f] = terms_of(a, e->fields[f] ? e->fields[f] : "");
 	}
 	for (unsigned i = 0; i < terms.count && i < QUERY_TERMS_MAX; i++)
-		search_add_term(s, a, terms.items[i]);
+		if (!terms_have((struct terms){terms.items, i}, terms.items[i]))
+			search_add_term(s, a, terms.items[i]);
+	s->is_problem = terms_describe_problem(a, terms);
 	for (struct document *d = s->documents; d < s->documents + s->document_count; d++) {
 		d->score = search_score(s, d);
 		/* An identifier, typed in full, comes before those that share its words. */

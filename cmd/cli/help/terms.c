@@ -1,5 +1,6 @@
 #include "cmd/cli/help/terms.h"
 
+#include "base/affix.h"
 #include "base/mem.h"
 
 #include <ctype.h>
@@ -9,10 +10,25 @@
 
 static const char stop_words[] =
 	" an and apache are as at be been being by can certain did do does for from given has have"
-	" every go how if in into is it its kafka kavka me my of on or org our particular please "
-	"sh should"
-	" so some specific that the their them there these this to up want was we what when where"
-	" which who will with you your ";
+	" every far go how if in inside into is it its just kafka kavka me my need of on or org our"
+	" particular please sh should so some specific takes than that the their them there these"
+	" this to up uses using very want was way we what when where which who will with working"
+	" would you your ";
+
+static const char problem_words[] =
+	"not no never nothing why too fail error exception wrong slow stuck hang crash corrupt "
+	"broken refused missing lost mismatch full down";
+
+/* Phrases and CamelCase names that must not be split, and the word that replaces each. */
+static const char phrases[][2][16] = {
+	{"back up", "backup"},      {"how many", "count"},     {"log in", "login"},
+	{"per second", "rate"},     {"roll back", "undo"},     {"set up", "enable"},
+	{"shut down", "stop"},      {"spin up", "start"},      {"time out", "timeout"},
+	{"timed out", "timeout"},   {"times out", "timeout"},  {"timing out", "timeout"},
+	{"too long", "slow"},       {"too many", "excess"},    {"turn off", "disable"},
+	{"turn on", "enable"},      {"mirrormaker", "mirror"}, {"postgresql", "postgres"},
+	{"zookeeper", "zookeeper"},
+};
 
 /* The words of a line mean the same. With a colon, those before it lead to those after it. */
 static const char synonyms[] =
@@ -24,6 +40,10 @@ static const char synonyms[] =
 	"empty clear truncate wipe clean trim: purge\n"
 	"create add new make\n"
 	"alter change set update modify edit\n"
+	"bump: upgrade increase\n"
+	"rotate: renew change\n"
+	"validate verify check\n"
+	"diff drift compare\n"
 	"increase raise more decrease reduce lower resize: alter change increase max\n"
 	"scale expand: add balance\n"
 	"consume read receive fetch\n"
@@ -38,12 +58,14 @@ static const char synonyms[] =
 	"retire decommission evacuate replace: drain unregister\n"
 	"stop exit quit shutdown shut\n"
 	"abort cancel terminate kill\n"
-	"disable turn off prevent: enable\n"
+	"disable off prevent: enable\n"
 	"start launch: run\n"
+	"jump: skip reset\n"
 	"benchmark performance stress speed fast: perf throughput\n"
 	"watch live: monitor follow\n"
-	"troubleshoot debug problem: diagnose\n"
+	"troubleshoot debug problem wrong: diagnose\n"
 	"recover restore repair\n"
+	"fix: repair\n"
 	"undo undelete: recover restore\n"
 	/* Things */
 	"data event payload content: record value\n"
@@ -60,8 +82,9 @@ static const char synonyms[] =
 	"retention retain keep\n"
 	"ttl expire expiry forever old long: retention expire\n"
 	"beginning earliest oldest start first\n"
-	"latest last newest recent tail\n"
+	"latest last newest recent\n"
 	"latest: end\n"
+	"older: old before\n"
 	"lag behind backlog unread\n"
 	"isr insync sync\n"
 	"replica replication\n"
@@ -75,6 +98,12 @@ static const char synonyms[] =
 	"dlq dlt: dead letter\n"
 	"regex wildcard pattern: regex pattern expression\n"
 	"multiple: several\n"
+	"single: one\n"
+	"app application service: client application\n"
+	"tutorial course exercise: lesson\n"
+	"evolution evolve compatible: compatibility\n"
+	"autocomplete: completion\n"
+	"grafana exporter: prometheus\n"
 	"fake dummy random sample: generate\n"
 	"queue: share topic\n"
 	"heap ram oom: memory\n"
@@ -93,13 +122,14 @@ static const char synonyms[] =
 	"stuck hanging hung stalled frozen\n"
 	"vanish disappear missing lost lose loss gone: vanish lost loss gone expire\n"
 	"duplicate twice deduplicate: duplicate twice idempotence\n"
-	"corrupt damaged broken bad\n"
+	"corrupt damaged\n"
+	"broken bad: corrupt damaged failed\n"
 	"offline unavailable down leaderless\n"
 	"health healthy alive status\n"
 	"kicked evicted: rejoining\n"
 	"unused inactive idle\n"
-	"not no cannot never nothing\n"
-	"unable won doesn don isn cant: not cannot\n";
+	"not no never nothing\n"
+	"fail refuse: not\n";
 
 /* A light stemmer: "deletes", "deleted", "deleting" and "deletion" all become "delet". */
 static const char *term_stem(char *word)
@@ -123,6 +153,13 @@ static const char *term_stem(char *word)
 		{"sent", "send"},
 		{"idempotent", "idempotenc"},
 		{"transactional", "transact"},
+		{"failur", "fail"},
+		{"recoveri", "recover"},
+		{"cannot", "not"},
+		{"unabl", "not"},
+		{"cant", "not"},
+		{"doesnt", "not"},
+		{"wont", "not"},
 	};
 	size_t len = strlen(word);
 
@@ -147,10 +184,10 @@ static const char *term_stem(char *word)
 	return word;
 }
 
-static bool is_stop_word(const char *word, size_t len)
+static bool is_stop_word(const char *word)
 {
 	for (const char *at = strstr(stop_words, word); at; at = strstr(at + 1, word))
-		if (at[-1] == ' ' && at[len] == ' ')
+		if (at[-1] == ' ' && at[strlen(word)] == ' ')
 			return true;
 	return false;
 }
@@ -164,24 +201,42 @@ static size_t word_len(const unsigned char *text)
 	return len;
 }
 
+/* Advances past the next word or phrase, and returns it in lower case; NULL for anything else. */
+static char *word_next(struct arena *a, const char **text)
+{
+	const char *start = *text;
+	size_t len = word_len((const unsigned char *)start);
+	char *word;
+
+	*text += len > 0 ? len : 1;
+	if (len < 2 || isdigit((unsigned char)*start))
+		return NULL;
+	if (text_starts_with(start + len - 1, "n't"))
+		return arena_strdup(a, "not");
+	word = arena_strndup(a, start, len);
+	for (size_t i = 0; i < len; i++)
+		word[i] = (char)tolower((unsigned char)word[i]);
+	for (size_t i = 0; i < ARRAY_LEN(phrases); i++) {
+		const char *phrase = phrases[i][0];
+
+		if (*phrase == *word && text_starts_with_nocase(start, phrase) &&
+		    !isalnum((unsigned char)start[strlen(phrase)])) {
+			*text = start + strlen(phrase);
+			return arena_strdup(a, phrases[i][1]);
+		}
+	}
+	return word;
+}
+
 struct terms terms_of(struct arena *a, const char *text)
 {
 	struct terms terms = {arena_array(a, strlen(text) / 2 + 1, sizeof(*terms.items)), 0};
 
 	while (*text) {
-		size_t len = word_len((const unsigned char *)text);
+		char *word = word_next(a, &text);
 
-		if (strncmp(text, "can't", strlen("can't")) == 0) {
-			terms.items[terms.count++] = "cannot";
-		} else if (len > 1 && !isdigit((unsigned char)*text)) {
-			char *word = arena_strndup(a, text, len);
-
-			for (size_t i = 0; i < len; i++)
-				word[i] = (char)tolower((unsigned char)word[i]);
-			if (!is_stop_word(word, len))
-				terms.items[terms.count++] = term_stem(word);
-		}
-		text += len > 0 ? len : 1;
+		if (word && !is_stop_word(word))
+			terms.items[terms.count++] = term_stem(word);
 	}
 	return terms;
 }
@@ -190,6 +245,16 @@ bool terms_have(struct terms terms, const char *term)
 {
 	for (unsigned i = 0; i < terms.count; i++)
 		if (strcmp(terms.items[i], term) == 0)
+			return true;
+	return false;
+}
+
+bool terms_describe_problem(struct arena *a, struct terms terms)
+{
+	struct terms signs = terms_of(a, problem_words);
+
+	for (unsigned i = 0; i < terms.count; i++)
+		if (terms_have(signs, terms.items[i]))
 			return true;
 	return false;
 }

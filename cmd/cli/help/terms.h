@@ -14,6 +14,8 @@ struct terms {
 /* Splits at punctuation and in CamelCase, drops numbers and stop words, and stems the rest. */
 struct terms terms_of(struct arena *a, const char *text);
 bool terms_have(struct terms terms, const char *term);
+/* Whether they report that something is wrong, rather than ask how to do something. */
+bool terms_describe_problem(struct arena *a, struct terms terms);
 /* What else a user may mean by `term`. */
 struct terms terms_synonyms(struct arena *a, const char *term);
 

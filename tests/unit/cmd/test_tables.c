@@ -3,6 +3,7 @@
 #include "unit/support.h"
 
 #include "cmd/cli/command.h"
+#include "cmd/cli/help/catalog.h"
 #include "cmd/cli/help/examples.h"
 #include "cmd/cli/help/opt_sections.h"
 #include "cmd/cli/verb.h"
@@ -271,6 +272,20 @@ static void test_examples_parse(void **state)
 	}
 }
 
+static void test_search_results_parse(void **state)
+{
+	struct arena a;
+
+	(void)state;
+	commands = table;
+	arena_init(&a);
+	/* An option's line has a placeholder for its value, and -h needs no subcommand. */
+	for (const struct catalog_entry *e = catalog_collect(&a, "lag").first; e; e = e->next)
+		if (!strstr(e->title, " --") && !strstr(e->line, " -h"))
+			check_example(e->line);
+	arena_fini(&a);
+}
+
 static void test_groups_name_existing_options(void **state)
 {
 	(void)state;
@@ -442,6 +457,7 @@ int main(void)
 		cmocka_unit_test(test_names_are_found),
 		cmocka_unit_test(test_every_command_is_in_the_overview),
 		cmocka_unit_test(test_examples_parse),
+		cmocka_unit_test(test_search_results_parse),
 		cmocka_unit_test(test_every_command_has_the_common_options),
 		cmocka_unit_test(test_groups_name_existing_options),
 		cmocka_unit_test(test_apache_tools_are_found_by_class),
