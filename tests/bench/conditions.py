@@ -3,6 +3,7 @@
 import contextlib
 import os
 import time
+from collections.abc import Callable
 from pathlib import Path
 from statistics import median
 
@@ -75,3 +76,17 @@ class Trend:
         earlier, latest = self.costs[-2 * LEVEL_ROUNDS:-LEVEL_ROUNDS], self.costs[-LEVEL_ROUNDS:]
         return (median(latest) >= (1 - LEVEL_TOLERANCE) * median(earlier)
                 and self.compiler_share() <= LEVEL_TOLERANCE)
+
+    def warm_up(self, run_round: Callable[[], object], limit_s: float) -> bool:
+        """Repeats `run_round`, which must enter round() once. Returns whether the CPU time became
+        level in time."""
+        begin = time.monotonic()
+        while True:
+            run_round()
+            seconds = time.monotonic() - begin
+            if self.is_level() or seconds >= limit_s:
+                break
+        print(f"(Apache is {'level' if self.is_level() else 'not level'} after round "
+              f"{len(self.costs)}, {seconds:.0f} s: {self.costs[-1] / self.costs[0]:.0%} of the "
+              f"first round's CPU time, {self.compiler_share():.0%} in the compiler)", flush=True)
+        return self.is_level()

@@ -126,6 +126,17 @@ def is_regression(row):
     return loss > TOLERANCE * abs(before)
 
 
+def origin(section: dict) -> str:
+    """The release and the machine."""
+    version, processors = section["version"].split(" (")[0], section["machine"].split(", Linux")[0]
+    return f"{version} on {processors.replace('(R)', '')}"
+
+
+def without_before(row: dict) -> dict:
+    return {key: without_before(value) if isinstance(value, dict) else value
+            for key, value in row.items() if key != "before"}
+
+
 class Figures:
     def __init__(self, directory):
         self.sections = []
@@ -145,6 +156,8 @@ class Figures:
         row = {
             "title": title, "unit": unit, "at": at, "rounds": len(results.get("kavka", [])),
             "values": {name: median(values) for name, values in results.items() if values},
+            "ranges": {name: [min(values), max(values)] for name, values in results.items()
+                       if len(values) > 1},
             "ratio_ranges": {other: extremes for other in ("apache", "before")
                              if (extremes := ratio_range(results, other))},
         }
@@ -186,12 +199,15 @@ class Figures:
         print(f"\nmore than {TOLERANCE:.0%} worse than before:", *(lines or ["none"]), sep="\n  ")
 
     def save(self, directory, version):
-        """Merges into figures.json, keeping the sections that this run has skipped or not measured.
-        Returns all sections."""
+        """Merges into figures.json, from which the results of other releases and machines are
+        removed. Returns all sections."""
         path = directory / "figures.json"
-        kept = json.loads(path.read_text()) if path.exists() else {}
-        kept |= {section["name"]: {**section, "date": str(date.today()), "version": version,
-                                   "machine": machine()}
-                 for section in self.sections if section["rows"]}
+        stamp = {"date": str(date.today()), "version": version, "machine": machine()}
+        saved = json.loads(path.read_text()) if path.exists() else {}
+        kept = {name: section for name, section in saved.items()
+                if origin(section) == origin(stamp)}
+        for section in self.sections:
+            if rows := list(map(without_before, section["rows"])):
+                kept[section["name"]] = {**section, "rows": rows, **stamp}
         path.write_text(json.dumps(kept, indent=1) + "\n")
         return kept

@@ -1,36 +1,51 @@
 """The tables of docs/performance.md and README.md: selected figures, in readable units.
 
 A page marks the place of a table with `<!-- figures: NAME -->` and `<!-- end of figures -->`.
-Sections may come from different runs, so a table's notes name each row's version and machine.
+A table has one release and one machine, so it is replaced only once all its sections are measured.
 """
 
+import argparse
 import re
+import subprocess
 from dataclasses import dataclass
+from pathlib import Path
 
-from figures import LEGEND, marks, ratio_text, rounded, text
+import pictures
+from figures import LEGEND, SATURATED, Figures, marks, origin, ratio_text, rounded, text
 
-COLUMNS = {"kavka": "kavka", "apache": "Apache Kafka", "baseline": "baseline", "kcat": "kcat"}
-SECONDS = {"ns each": 1e-9, "us": 1e-6, "us/request": 1e-6, "ms": 1e-3, "s": 1.0}
+ROOT = Path(__file__).resolve().parents[2]
+SECONDS = {"ns each": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1.0}
 BROKER_CPU = "CPU time of the broker"
 NODES_CPU = "CPU time of the three nodes"
-FOOTNOTES = "¹²³⁴⁵⁶⁷⁸⁹"
 
 
 @dataclass(frozen=True)
 class Row:
     """`title` is the start of a row's title in `section`. With `detail`, the figure is the next
-    row of that title instead."""
+    row of that title instead. `versus` describes the baseline, if that takes Apache's place."""
 
     label: str
     section: str
     title: str
     detail: str | None = None
+    versus: str | None = None
 
 
 def steady_rows(label: str, detail: str) -> list[Row]:
-    return [Row(f"{label}, {rate:,} records/s{client}", section, f"{rate} records/s", detail)
-            for section, client in (("steady", ""), ("steady_librdkafka", ", librdkafka"))
+    return [Row(f"{label}, {rate:,} records/s", "steady_librdkafka", f"{rate} records/s", detail)
             for rate in (1000, 10000)]
+
+
+def codec_rows(codec: str) -> list[Row]:
+    return [Row(f"produce with {codec}", codec, "records produced"),
+            Row("the broker's CPU time per record", codec, "records produced", BROKER_CPU),
+            Row("consume them", codec, "records consumed")]
+
+
+def catch_up_rows(link: str) -> list[Row]:
+    return [Row(f"a consumer catches up {link}", "distant", link, versus="curl"),
+            Row("a producer's p99 meanwhile", "distant", link, "producer's p99", "alone"),
+            Row("the same during curl's download", "distant", link, "during curl", "alone")]
 
 
 MEMORY = Row("resident memory, idle", "start", "resident memory")
@@ -38,7 +53,6 @@ COMMAND = Row("`topics --list`, exec to exit", "cli", "topics --list")
 ONE_TEST = Row("a test with its own broker, from start to cleanup", "one_test", "start, topic")
 LIBRDKAFKA = [Row("librdkafka: produce records of 100 B", "librdkafka", "records produced"),
               Row("librdkafka: consume them", "librdkafka", "records consumed")]
-SHARE = Row("consume in a share group", "share", "records consumed in a share group")
 REPLICATED = Row("three replicas, `acks=all`, produce and consume", "replicated",
                  "records produced and consumed")
 
@@ -47,75 +61,65 @@ TABLES = {
     "start": [
         Row("start to ready, empty directory", "start", "start to ready"),
         MEMORY, COMMAND, ONE_TEST,
-        Row("create 10,000 partitions", "slope", "10000 partitions"),
-        Row("restart with them", "slope", "10000 partitions", "later start, to ready"),
+    ],
+    "partitions": [
+        Row("restart with 10,000 partitions", "slope", "10000 partitions", "later start, to ready"),
         Row("resident memory with them", "slope", "10000 partitions", "memory, idle"),
-        Row("restart with 500,000 partitions", "slope", "500000", "later start, to ready"),
-        Row("resident memory with them", "slope", "500000", "memory, idle"),
     ],
     "throughput": [
-        Row("produce, 1 partition", "keyed_1", "records produced"),
         Row("produce, 100 partitions", "keyed_100", "records produced"),
-        Row("produce, 1,000 partitions", "keyed_1000", "records produced"),
         Row("produce over TLS", "tls", "records produced"),
-        Row("produce with lz4 (limited by the client)", "lz4", "records produced"),
-        Row("consume, 1 partition", "keyed_1", "records consumed"),
         Row("consume, 100 partitions", "keyed_100", "records consumed"),
         Row("consume over TLS", "tls", "records consumed"),
         Row("consume, 16 partitions, cold cache", "catch_up", "records consumed"),
-        SHARE, REPLICATED, *LIBRDKAFKA,
+        REPLICATED, *LIBRDKAFKA,
     ],
     "cpu": [
         Row("produce, 100 partitions", "keyed_100", "records produced", BROKER_CPU),
         Row("produce over TLS", "tls", "records produced", BROKER_CPU),
-        Row("produce with lz4", "lz4", "records produced", BROKER_CPU),
-        Row("produce with zstd", "zstd", "records produced", BROKER_CPU),
-        Row("produce with gzip", "gzip", "records produced", BROKER_CPU),
-        Row("produce with gzip, batches of 16 KiB", "gzip_small", "records produced", BROKER_CPU),
         Row("consume, 100 partitions", "keyed_100", "records consumed", BROKER_CPU),
         Row("consume over TLS", "tls", "records consumed", BROKER_CPU),
         Row("consume, 16 partitions, cold cache", "catch_up", "records consumed", BROKER_CPU),
-        Row("consume in a share group", "share", SHARE.title, BROKER_CPU),
         Row("three replicas, at each cluster's maximum rate", "replicated", REPLICATED.title,
-            NODES_CPU),
-        Row("three replicas, at the same rate", "replicated", "at half of the lower maximum",
             NODES_CPU),
         *steady_rows("steady load", NODES_CPU),
     ],
+    "compression": [*codec_rows("zstd"), *codec_rows("gzip")],
     "latency": [
         Row("one node, `acks=1`: acknowledgement, median", "latency", "1000 records/s, ack p50"),
         Row("the same, p99", "latency", "1000 records/s, ack p99"),
         Row("the same, to a consumer, p99", "latency", "1000 records/s, end to end p99"),
-        Row("three replicas, `acks=all`: acknowledgement, median", "replicas", "acks=all, ack p50"),
-        Row("the same, p99", "replicas", "acks=all, ack p99"),
         *steady_rows("steady load, p99", "ack p99"),
-        Row("three replicas under the same heavy load, p99", "replicated",
-            "at half of the lower maximum", "ack p99"),
-        Row("acknowledgement beside a cold reader, p99", "catch_up", "producer's ack p99"),
-        Row("back-to-back transactions of one record", "transactions",
-            "in a transaction of its own"),
+        Row("acknowledgement beside a cold reader, median", "catch_up", "producer's ack p50"),
+        Row("the same, p99", "catch_up", "producer's ack p99"),
         Row("`kill -9` of the leader to the next acknowledgement", "failover",
-            "kavka's client, loss of a broker"),
-        Row("the same with librdkafka", "failover", "librdkafka, loss of a broker"),
-        Row("`kill -9` of a leader that is also the active controller", "failover",
-            "kavka's client, loss of the active controller"),
-        Row("the same with librdkafka", "failover", "librdkafka, loss of the active controller"),
+            "librdkafka, loss of a broker"),
+        Row("the same if it is also the active controller", "failover",
+            "librdkafka, loss of the active controller"),
+    ],
+    "slow_disk": [
+        Row("the other topic does not exist yet", "slow_disk", "idle, p99"),
+        Row("it rolls its segments", "slow_disk", "rolls, p99"),
+        Row("it loses all segments to retention", "slow_disk", "retention, p99"),
+        Row("it has only one partition, whose 5,000 segments expire", "slow_disk", "segments, p99"),
     ],
     "tools": [
         Row("console producer, lines of 100 B", "console", "lines produced"),
         Row("console consumer", "console", "lines consumed"),
-        Row("`migrate`, beside MirrorMaker 2", "migrate", "records copied, uncompressed"),
-        Row("its peak memory", "migrate", "records copied, uncompressed", "peak memory"),
-        Row("`backup`", "backup", "beside dd"),
-        Row("`apply`: create 10,000 topics", "apply", "10000 topics: creation"),
-        Row("`apply --dry-run`: check them for drift", "apply", "10000 topics: checked"),
+    ],
+    "search": [
+        Row("`--jq '.amount > 998'`", "search", "condition, beside DuckDB",
+            versus="DuckDB plus the plain read"),
+        Row("the same", "search", "condition, beside libjq", versus="an equivalent in libjq"),
+        Row("`--jq '{id, amount}'`", "search", "projection", versus="DuckDB plus the plain read"),
+        Row("`--json`", "search", "json", versus="the plain read"),
+        Row("`producer --compression-codec gzip`", "search", "gzip", versus="kcat"),
     ],
     "connect": [
-        Row("file source", "connect_file", "lines"),
-        Row("PostgreSQL source, snapshot", "connect_snapshot", "rows"),
         Row("PostgreSQL source, streaming", "connect_stream", "inserts"),
         Row("peak memory of the worker meanwhile", "connect_stream", "peak memory"),
     ],
+    "tiered": [*catch_up_rows("at 1 Gbit/s"), *catch_up_rows("without a bandwidth limit")],
 }
 
 
@@ -128,53 +132,77 @@ def find(row: Row, sections: dict) -> dict:
     return found
 
 
-def quantity(value: float, unit: str) -> tuple[str, float]:
-    """The text of a figure, and the value that this text stands for."""
+def quantity(value: float, unit: str, extremes: list[float]) -> tuple[str, float]:
+    """The text of a median with its range, if any, and the value that this text stands for."""
+    numbers, scale, suffix = [value, *extremes], 1.0, f" {unit}"
     if unit == "1,000/s":
-        rate = float(f"{value * 1000:.3g}")
-        return f"{rate:,.0f}/s", rate
-    scale = 1
-    if unit in SECONDS:
-        value *= SECONDS[unit]
-        scale, unit = next(((s, n) for s, n in ((1, "s"), (1e-3, "ms")) if value >= s),
-                           (1e-6, "µs"))
-    return f"{text(value / scale)} {unit}", rounded(value / scale) * scale
+        numbers, suffix = [float(f"{number * 1000:.3g}") for number in numbers], "/s"
+    elif unit in SECONDS:
+        scale, suffix = next(((s, n) for s, n in ((1, " s"), (1e-3, " ms"))
+                              if value * SECONDS[unit] >= s), (1e-6, " µs"))
+        numbers = [number * SECONDS[unit] / scale for number in numbers]
+    if extremes:
+        suffix += f" ({text(numbers[1])} to {text(numbers[2])})"
+    return text(numbers[0]) + suffix, rounded(numbers[0]) * scale
 
 
-def origin(section: dict) -> str:
-    version, processors = section["version"].split(" (")[0], section["machine"].split(", Linux")[0]
-    remark = "" if "utilization" in section["rows"][0] else "; saturation was not recorded"
-    return f"{version} on {processors.replace('(R)', '')}{remark}."
+def cells(row: Row, figure: dict, is_brief: bool) -> dict[str, str]:
+    """By column title. Brief cells have no range, and leave saturation to the page's text."""
+    other, other_title = ("baseline", "compared with") if row.versus else ("apache", "Apache Kafka")
+    texts, printed = {}, {}
+    for name, value in figure["values"].items():
+        has_range = name in ("kavka", other) and not is_brief
+        extremes = figure["ranges"].get(name, []) if has_range else []
+        number, printed[name] = quantity(value, figure["unit"], extremes)
+        symbols = marks(figure, name)
+        texts[name] = f"{symbols.replace(SATURATED, '') if is_brief else symbols} {number}".strip()
+    if row.versus:
+        texts[other] += f", {row.versus}"
+    line = {"": row.label, "kavka": texts.pop("kavka"), other_title: texts.pop(other, ""),
+            "ratio": ratio_text(printed["kavka"] / printed[other]) if printed.get(other) else ""}
+    return line if is_brief else line | texts
 
 
-def table(rows: list[Row], sections: dict, columns: list[str]) -> str:
-    """Leaves out the rows of sections that have not been measured."""
-    rows = [row for row in rows if row.section in sections]
-    figures = [find(row, sections) for row in rows]
-    origins = sorted({origin(sections[row.section]) for row in rows})
-    footnotes = dict(zip(origins, FOOTNOTES if len(origins) > 1 else [""]))
-    columns = [name for name in columns if any(name in f["values"] for f in figures)]
-    lines = [["", COLUMNS["kavka"], COLUMNS["apache"], "ratio", *(COLUMNS[c] for c in columns)],
-             ["---", *["---:"] * (3 + len(columns))]]
-    for row, figure in zip(rows, figures, strict=True):
-        texts, printed = {}, {}
-        for name, value in figure["values"].items():
-            texts[name], printed[name] = quantity(value, figure["unit"])
-            texts[name] = f"{marks(figure, name)} {texts[name]}".strip()
-        if printed.get("apache"):
-            texts["ratio"] = ratio_text(printed["kavka"] / printed["apache"])
-        cells = [texts.get(name, "") for name in ("kavka", "apache", "ratio", *columns)]
-        lines.append([f"{row.label} {footnotes[origin(sections[row.section])]}".strip(), *cells])
-    body = "".join("| " + " | ".join(cells) + " |\n" for cells in lines)
-    notes = [f"{mark} {note}".strip() for note, mark in footnotes.items()]
-    notes += [f"{mark} {meaning}" for mark, meaning in LEGEND.items() if mark in body]
-    return body + "\n" + "\\\n".join(notes) + "\n"
+def table(rows: list[Row], sections: dict, is_brief: bool = False) -> str:
+    (source,) = {origin(sections[row.section]) for row in rows}
+    found = [cells(row, find(row, sections), is_brief) for row in rows]
+    titles = list(dict.fromkeys(title for line in found for title in line))
+    lines = [titles, ["---", *["---:"] * (len(titles) - 1)],
+             *([line.get(title, "") for title in titles] for line in found)]
+    body = "".join("| " + " | ".join(line) + " |\n" for line in lines)
+    notes = [f"{mark} {meaning}" for mark, meaning in LEGEND.items() if mark in body]
+    return body + "\n" + "\\\n".join([f"{source}.", *notes]) + "\n"
+
+
+def missing(name: str, sections: dict) -> set[str]:
+    return {row.section for row in TABLES[name]} - sections.keys()
 
 
 def with_tables(page: str, sections: dict) -> str:
     def replace(match: re.Match) -> str:
-        extra = [] if match[2] == "headline" else ["baseline", "kcat"]
-        return f"{match[1]}\n{table(TABLES[match[2]], sections, extra)}\n{match[3]}"
+        begin, name, end = match.groups()
+        if missing(name, sections):
+            return match[0]
+        return f"{begin}\n{table(TABLES[name], sections, is_brief=name == 'headline')}\n{end}"
 
     return re.sub(r"(<!-- figures: (\w+) -->\n).*?(<!-- end of figures -->)", replace, page,
                   flags=re.DOTALL)
+
+
+def add_save_option(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--save", type=lambda name: Path(name).resolve(), metavar="DIR",
+                        help="update figures.json and the charts in DIR after each section; "
+                             "docs/performance also updates the docs' tables")
+
+
+def save(figures: Figures, binary: Path | str, directory: Path) -> None:
+    version = subprocess.check_output([binary, "--version"], text=True).strip()
+    directory.mkdir(parents=True, exist_ok=True)
+    sections = figures.save(directory, version)
+    pictures.draw(sections, directory)
+    if directory != ROOT / "docs" / "performance":
+        return
+    for page in ROOT / "docs" / "performance.md", ROOT / "README.md":
+        page.write_text(with_tables(page.read_text(), sections))
+    if names := sorted({section for name in TABLES for section in missing(name, sections)}):
+        print(f"(the docs' tables still need: {' '.join(names)})", flush=True)

@@ -26,10 +26,6 @@ NAMES = {"apache": "Apache", "kavka": "kavka", "baseline": "baseline"}
 
 # File, title, what the axis below shows, the curve's name in the rows, and which rows.
 PICTURES = [
-    ("connections", "Broker's CPU time for a request, µs", "connections, one record a request",
-     "connections", "CPU time of the broker"),
-    ("record-size", "Broker's CPU time for a request, µs", "bytes of its one record",
-     "record size", "CPU time of the broker"),
     ("partitions-memory", "Memory of an idle broker, MB", "partitions", "partitions",
      "memory, idle"),
     ("partitions-start", "From start to ready, seconds", "partitions", "partitions",

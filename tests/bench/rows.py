@@ -111,16 +111,8 @@ class Bench:
         """With the measured load itself: a JVM compiles only the code that it runs, so plaintext
         does not warm up TLS, nor do large batches warm up small ones. Returns whether the
         broker's CPU time became level."""
-        trend, begin = Trend(apache), time.monotonic()
-        while True:
-            self.round(measure, apache, trend)
-            seconds = time.monotonic() - begin
-            if trend.is_level() or seconds >= self.options.warm_up:
-                break
-        print(f"(Apache is {'level' if trend.is_level() else 'not level'} after round "
-              f"{len(trend.costs)}, {seconds:.0f} s: {trend.costs[-1] / trend.costs[0]:.0%} of the "
-              f"first round's CPU time, {trend.compiler_share():.0%} in the compiler)", flush=True)
-        return trend.is_level()
+        trend = Trend(apache)
+        return trend.warm_up(lambda: self.round(measure, apache, trend), self.options.warm_up)
 
     def rounds(self, measure, contenders=None, warm_up=True):
         """Measures the contenders in turn, after a round that does not count or Apache's warm-up.
@@ -138,15 +130,14 @@ class Bench:
                 results[one.name].append(self.round(measure, one))
         return results
 
-    def load(self, title, amount, work, count=None, at=None):
+    def load(self, title, amount, work, count=None):
         """Adds a row for the rate of `work`, in its "megabytes" or "requests", and rows for the
         broker's cost per unit. `count` is a shorter run of it, for counting system calls."""
         many, each = {"megabytes": ("MB", "MB"), "requests": ("requests", "request")}[amount]
         results = self.rounds(work)
-        self.figures.add(title, columns(results, lambda r: r[amount] / r["seconds"]), f"{many}/s",
-                         at)
+        self.figures.add(title, columns(results, lambda r: r[amount] / r["seconds"]), f"{many}/s")
         self.figures.add("  CPU time of the broker",
-                         columns(results, lambda r: r["cpu"] * 1e6 / r[amount]), f"us/{each}", at)
+                         columns(results, lambda r: r["cpu"] * 1e6 / r[amount]), f"us/{each}")
         if not count or not counts.HAVE_STRACE:
             return
         calls, copied = {}, {}
@@ -201,7 +192,7 @@ class Bench:
     def latency(self):
         """One record of 100 B per request at a fixed rate (open loop), acks=1: latency to the
         acknowledgement, and end to end to a consumer."""
-        for rate in (5000, 1000, 100):
+        for rate in (5000, 1000):
             results = self.rounds(lambda broker, topic, rate=rate: self.program(
                 "latency", broker, topic, rate, 3, 100))
             self.latencies(results, f"{rate} records/s")
@@ -244,8 +235,7 @@ class Bench:
         for connections in 1, 10, 100, 1000:
             self.load(f"{connections} connections" if connections > 1 else "1 connection",
                       "requests", work(connections, 30000),
-                      work(connections, 10000) if connections == 100 else None,
-                      at=["connections", connections])
+                      work(connections, 10000) if connections == 100 else None)
 
     def sizes(self):
         """One record per request, by record size, with up to five requests in flight."""
@@ -253,8 +243,7 @@ class Bench:
             megabytes = min(20000 * size / 1e6, self.options.megabytes)
             self.load(f"records of {size} B", "requests",
                       lambda broker, topic, size=size, megabytes=megabytes: self.program(
-                          "produce", broker, topic, megabytes, size, size + 100, 1),
-                      at=["record size", size])
+                          "produce", broker, topic, megabytes, size, size + 100, 1))
 
     def producers(self):
         """Records of 100 B in 16 KiB batches: one producer, and ten at once, each with its own
@@ -456,16 +445,16 @@ class Bench:
         """Time from kill -9 of a partition leader to the next acknowledgement of a continuous
         acks=all producer, on three nodes with 4 s sessions. librdkafka first waits for its
         retry.backoff.ms of 100."""
-        def measure(c, topic, client, is_active):
-            """The clients are those of the chaos test: tests/chaos/history.h."""
+        def measure(c, topic, is_active):
+            """The client is that of the chaos test: tests/chaos/history.h."""
             active = c.leader().id
             first = active if is_active else active % 3 + 1
             c.create(topic, assignment=f"{first}:{first % 3 + 1}:{(first + 1) % 3 + 1}")
             c.wait_in_sync(topic)
             history = c.directory / topic
             with subprocess.Popen(
-                    [self.options.build / client, "producer", "0", c.bootstrap, topic, "1", "500",
-                     "classic", "all", history], stderr=subprocess.DEVNULL,
+                    [self.options.build / "chaos_rdkafka", "producer", "0", c.bootstrap, topic, "1",
+                     "500", "classic", "all", history], stderr=subprocess.DEVNULL,
                     env=NEWEST_LIBRDKAFKA) as writer:
                 while not acknowledged_after(history, 0):
                     time.sleep(0.1)
@@ -480,12 +469,10 @@ class Bench:
             return {"ms": (us - killed_us) / 1000, "utilization": utilization}
 
         with self.three_nodes("failover") as clusters:
-            for client, name in ("chaos_own", "kavka's client"), ("chaos_rdkafka", "librdkafka"):
-                for is_active, who in (False, "of a broker"), (True, "of the active controller"):
-                    results = self.rounds(
-                        functools.partial(measure, client=client, is_active=is_active), clusters,
-                        warm_up=False)
-                    self.figures.add(f"{name}, loss {who}", columns(results, "ms"), "ms")
+            for is_active, who in (False, "of a broker"), (True, "of the active controller"):
+                results = self.rounds(functools.partial(measure, is_active=is_active), clusters,
+                                      warm_up=False)
+                self.figures.add(f"librdkafka, loss {who}", columns(results, "ms"), "ms")
 
     def grow(self, broker, have, count):
         """Creates partitions until the broker has that many."""

@@ -3,6 +3,7 @@
 import contextlib
 import io
 import json
+import tempfile
 import unittest
 from pathlib import Path
 from unittest import mock
@@ -14,21 +15,26 @@ from figures import Figures, Rounds, columns
 ROOT = Path(__file__).resolve().parents[2]
 
 
+def measured(name, results, unit):
+    with (contextlib.redirect_stdout(io.StringIO()), mock.patch("figures.machine"),
+          mock.patch("figures.storage", return_value="tmpfs")):
+        figures = Figures(ROOT)
+        figures.begin(name, "about")
+        figures.add("title", results, unit)
+    return figures
+
+
 def section(version, utilization=0.5, is_level=True):
     """The conditions are those of Apache's broker, in one part of a mostly idle round."""
     results = {name: Rounds([{"utilization": 0.1, "part": {"mb": mb, "utilization": busy}}])
                for name, mb, busy in (("kavka", 100, 0.5), ("apache", 200, utilization))}
     results["apache"].is_level = is_level
-    with (contextlib.redirect_stdout(io.StringIO()), mock.patch("figures.machine"),
-          mock.patch("figures.storage")):
-        figures = Figures(ROOT)
-        figures.begin("name", "about")
-        figures.add("title", columns(columns(results, "part"), "mb"), "MB")
+    figures = measured("name", columns(columns(results, "part"), "mb"), "MB")
     return {**figures.sections[0], "version": version, "machine": "2 x Z80, Linux 6.1"}
 
 
 def table(**sections):
-    return page.table([page.Row(name, name, "title") for name in "ab"], sections, [])
+    return page.table([page.Row(name, name, "title") for name in sections], sections)
 
 
 def is_level(costs, compiler_share=0):
@@ -53,10 +59,19 @@ class Tables(unittest.TestCase):
         for part in "| a | 100 MB | † 200 MB |", "| b | 100 MB | ‡ 200 MB |", "\n† ", "\n‡ ":
             self.assertIn(part, text)
 
-    def test_rows_of_different_runs_name_their_origin(self):
-        text = table(a=section("v1"), b=section("v2"))
-        for part in "| a ¹ |", "| b ² |", "\n¹ v1 on", "\n² v2 on":
-            self.assertIn(part, text)
+    def test_a_table_waits_for_all_its_sections(self):
+        text = "<!-- figures: start -->\nold\n<!-- end of figures -->"
+        self.assertEqual(page.with_tables(text, {"cli": section("v1")}), text)
+
+    def test_saving_keeps_ranges_and_no_other_release(self):
+        results = {"kavka": [900, 1500, 1200], "apache": [2400], "before": [1, 2, 3]}
+        with (tempfile.TemporaryDirectory() as directory,
+              mock.patch("figures.machine", return_value="2 x Z80")):
+            for name, version in ("a", "v1"), ("b", "v2"), ("c", "v2"):
+                sections = measured(name, results, "us").save(Path(directory), version)
+        self.assertEqual(list(sections), ["b", "c"])
+        self.assertNotIn("before", json.dumps(sections))
+        self.assertIn("| b | 1.20 ms (0.90 to 1.50) | 2.40 ms | 0.50 |", table(**sections))
 
 
 class WarmUp(unittest.TestCase):

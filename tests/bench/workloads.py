@@ -7,7 +7,6 @@ import json
 import os
 import random
 import subprocess
-from statistics import median
 
 from brokers import DELETE_DELAY_MS, JVM_OPTS, WAIT_S, Baseline
 from conditions import Meter
@@ -291,16 +290,9 @@ class Workloads:
             nodes.forget(self.options.build / "kavka", name)
 
     def replicated(self):
-        def rounds(count, rate=0):
-            return self.bench.rounds(lambda nodes, name: self.replicated_topic(nodes, name).stream(
-                count, REPLICATED_CLIENTS, rate), self.bench.shared_nodes())
-
-        results = rounds(self.count)
+        results = self.bench.rounds(lambda nodes, name: self.replicated_topic(nodes, name).stream(
+            self.count, REPLICATED_CLIENTS), self.bench.shared_nodes())
         self.add_rate("records produced and consumed, at most", results, "three nodes")
-        maxima = columns(results, lambda r: r["records"] / r["seconds"])
-        rate = round(min(map(median, maxima.values())) / 2)
-        self.add_paced("at half of the lower maximum",
-                       rounds(min(self.count, rate * self.options.seconds), rate))
 
     def add_paced(self, title, results):
         self.add_rate(title, results, "three nodes")
