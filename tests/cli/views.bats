@@ -111,7 +111,13 @@ shows()
 
 	id=$(kavka groups describe "z$T" --json | jq -r '.offsets[0].consumerId')
 	at_terminal groups members "z$T"
-	shows "GROUP MEMBER INSTANCE HOST CLIENT PARTITIONS ASSIGNMENT" "z$T .*\.{3}.*${id: -5} - .*"
+	shows "GROUP MEMBER INSTANCE HOST CLIENT PARTITIONS ASSIGNMENT" "z$T .*\.{3}.*${id: -3} - .*"
+	# The narrowest window in which the header fits: the id is as wide as its title.
+	header=$(kavka groups members "z$T" --output table | sed -n 1p)
+	narrowest=$((${#header} - ${#id} + 6))
+	width=$narrowest at_terminal groups members "z$T"
+	[ "$(head -n 1 screen | wc -L)" = $narrowest ]
+	shows "z$T \.{3}${id: -3} - .*"
 	at_terminal groups describe "a$T" "z$T"
 	[[ $output != *"$id"* ]]
 	at_terminal groups members "z$T" --output table

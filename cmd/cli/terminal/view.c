@@ -10,7 +10,8 @@
 #include <string.h>
 
 #define LABEL_WIDTH 12
-#define TRUNCATED_WIDTH_MIN ((size_t)12)
+/* A shortened cell that is narrower keeps only its end. */
+#define BOTH_ENDS_WIDTH_MIN 9
 
 bool view_is_shown(const struct run *run, const struct output_args *args)
 {
@@ -90,7 +91,7 @@ void view_add_column(struct grid *g, const char *title, const char *const *cells
 /* Removes the middle, since member ids often differ only at their ends. */
 static const char *view_shorten(struct arena *a, const char *text, size_t width)
 {
-	size_t head_len = (width - 3) / 2;
+	size_t head_len = width < BOTH_ENDS_WIDTH_MIN ? 0 : (width - 3) / 2;
 	const char *tail = text + strlen(text) - (width - 3 - head_len);
 
 	/* No character is wider than its UTF-8 encoding is long. */
@@ -107,7 +108,7 @@ void view_truncate(struct grid *g, const char *title)
 	size_t width = view_column_width(g, column);
 
 	width -= MIN(width, view_excess_width(g));
-	width = MAX(width, TRUNCATED_WIDTH_MIN);
+	width = MAX(width, strlen(title));
 	for (size_t row = 0; row < g->row_count; row++) {
 		const char **cell = view_cell(g, row, column);
 
