@@ -101,7 +101,7 @@ static const char *backslash_verbatim(struct console *c, const char *line)
 	rest += *rest != '\0';
 	if (!row || row->is_verbatim)
 		return row ? rest : NULL;
-	if (!row->key_after || strncmp(rest, row->key_after, strlen(row->key_after)) != 0)
+	if (!row->key_after || !text_starts_with(rest, row->key_after))
 		return NULL;
 	rest += strlen(row->key_after);
 	if (*rest && shown_keys_has_text(c, rest))
@@ -461,7 +461,7 @@ static const char *filter_word(struct console *c, const struct shell_words *word
 	if (words->is_json[at])
 		return strchr(word, '"') ? pattern_of_json(a, word) : word;
 	/* In "id":\d+, the quotes are those of a member's name. */
-	if (*typed == '"' && strncmp(typed + 1 + strcspn(typed + 1, "\""), "\":", 2) == 0)
+	if (pattern_is_member(typed))
 		return pattern_of_regex(a, typed);
 	return pattern_of_regex(a, shell_words_pattern(a, words->typed[at]));
 }

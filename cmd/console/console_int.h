@@ -324,7 +324,9 @@ void hold_count_waiting(struct console *c);
 
 /* A regular expression for these JSON tokens, with any white space between them. */
 const char *pattern_of_json(struct arena *a, const char *json);
-/* `regex`, but with any white space after the name of a JSON member. */
+/* Whether the text begins with "NAME":, as a JSON member does. */
+bool pattern_is_member(const char *text);
+/* `regex`, but with any white space between JSON members and after their names. */
 const char *pattern_of_regex(struct arena *a, const char *regex);
 
 /* ---- layout.c ---- */

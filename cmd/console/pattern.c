@@ -1,6 +1,8 @@
 /* The patterns of \filter. JSON may be stored with other spacing than it is shown or typed with. */
 #include "cmd/console/console_int.h"
 
+#include "base/affix.h"
+
 #include <string.h>
 
 #define ANY_SPACE "\\s*"
@@ -33,6 +35,11 @@ const char *pattern_of_json(struct arena *a, const char *json)
 	return pattern;
 }
 
+bool pattern_is_member(const char *text)
+{
+	return *text == '"' && text_starts_with(text + 1 + strcspn(text + 1, "\""), "\":");
+}
+
 const char *pattern_of_regex(struct arena *a, const char *regex)
 {
 	char *pattern = pattern_alloc(a, regex), *to = pattern;
@@ -53,6 +60,11 @@ const char *pattern_of_regex(struct arena *a, const char *regex)
 				at = value;
 				continue;
 			}
+		}
+		if (!in_class && *at == ',' && pattern_is_member(at + 1 + strspn(at + 1, " "))) {
+			to = stpcpy(to, "," ANY_SPACE);
+			at = strchr(at, '"');
+			continue;
 		}
 		if (*at == '[' || *at == ']')
 			in_class = *at == '[';

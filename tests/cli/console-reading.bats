@@ -122,7 +122,8 @@ avro_order()
 @test "console: a filter ignores the spacing of JSON, and keeps backslashes" {
 	printf '%s\n' '{"a": "t a", "b": [1, 2]}' '{"a":"t a","b":[1,2]}' '{"a":"ta"}' | put "$T"
 	console --command-property fetch.max.wait.ms=10
-	for filter in '"a":"t a"' '"b": [1, 2]' "'\"a\": \"t.a'" '"b":\[\d' '--grep=\d\]'; do
+	for filter in '"a":"t a"' '"b": [1, 2]' "'\"a\": \"t.a'" '"b":\[\d' '--grep=\d\]' \
+		"'t.a\",\"b\":'" "'t.a\", \"b\":'" '"a":"t a","b":[1,2]'; do
 		enter "\\filter $filter"
 		enter '\tail' '0@0*0@1*2 matches'
 	done
