@@ -115,8 +115,8 @@ const char *roster_new_password(struct arena *a)
 	return uuid_format(uuid_random(), arena_alloc(a, UUID_TEXT_LEN + 1));
 }
 
-/* How a row of a list is recognized as an enrolled student. Every rule requires the same name: an
- * id or an address may be a team's, a parent's or a placeholder, so it only tells namesakes apart.
+/* How a row is matched with an enrolled student of the same name. An id or an address alone may be
+ * a team's, a parent's or a placeholder, so it only tells namesakes apart.
  * Each rule is applied to all rows before the next, so that their order does not matter. */
 enum match_rule { MATCH_IDS, MATCH_PERSONAL_IDS, MATCH_NAME, MATCH_RULE_COUNT };
 

@@ -101,33 +101,6 @@ static int sheet_choose_lessons(const struct sheet *s, struct class_lessons *les
 	return rc;
 }
 
-/* Whether the grades stored under `name` are a built-in lesson's. Unless the name is reserved, they
- * may be those of a teacher's lesson that is gone, so a recorded pass must show it. */
-static bool sheet_has_built_in(const struct sheet *s, const char *name)
-{
-	const struct lab *lab = s->lab;
-	struct rubric rubric;
-	struct err why = {0};
-
-	if (lesson_name_is_reserved(lab->arena, name))
-		return true;
-	if (!lesson_is_built_in(lab->arena, name) ||
-	    rubric_make(&rubric, lab, name, s->roster.students[0].user, 0, &why) != 0)
-		return false;
-	for (unsigned i = 0; i < s->roster.count; i++) {
-		const struct student *student = &s->roster.students[i];
-		struct grade grade;
-
-		/* Grading reports a record that cannot be read. */
-		if (grade_student(&grade, lab, &rubric, student, BASIS_RECORDED, &why) < 0)
-			return true;
-		for (unsigned k = 0; k < grade.step_count; k++)
-			if (grade.passed_at[k])
-				return true;
-	}
-	return false;
-}
-
 /* Grades outlive their lesson: if it was withdrawn, or its file is gone, the rubric is empty. The
  * caller closes `finals`, also after an error. */
 static int sheet_open_lesson(const struct sheet *s, const char *name, struct rubric *rubric,
@@ -138,7 +111,7 @@ static int sheet_open_lesson(const struct sheet *s, const char *name, struct rub
 	int rubric_rc = 0, rc;
 
 	*rubric = (struct rubric){0};
-	if (s->operand || class_assigned_text(lab, name) || sheet_has_built_in(s, name))
+	if (s->operand || lesson_is_built_in(lab->arena, name) || class_assigned_text(lab, name))
 		rubric_rc = rubric_make(rubric, lab, name, s->roster.students[0].user,
 					s->args->step, &why);
 	rubric->is_dry_run = s->args->dry_run;

@@ -17,7 +17,6 @@
 #include <unistd.h>
 
 #define LESSON_BYTES_MAX (1 << 20)
-#define RESERVED_NUMBER_MAX 23
 /* The "02-" of a built-in lesson's file name. */
 #define NUMBER_PREFIX_LEN 3
 /* What `needs: racks` stands for. */
@@ -56,25 +55,12 @@ void offered_lessons(struct arena *a, void (*offer)(void *ctx, const char *word,
 			offer(ctx, lesson.name, lesson.title);
 }
 
-/* 0 if no built-in lesson has the name. */
-static long built_in_number(struct arena *a, const char *name)
+bool lesson_is_built_in(struct arena *a, const char *name)
 {
 	for (const struct embedded_file *f = lesson_files; f->path; f++)
 		if (strcmp(brought_name(a, f), name) == 0)
-			return strtol(f->path, NULL, 10);
-	return 0;
-}
-
-bool lesson_is_built_in(struct arena *a, const char *name)
-{
-	return built_in_number(a, name) > 0;
-}
-
-bool lesson_name_is_reserved(struct arena *a, const char *name)
-{
-	const long number = built_in_number(a, name);
-
-	return number > 0 && number <= RESERVED_NUMBER_MAX;
+			return true;
+	return false;
 }
 
 static int assigned_read(struct lesson *out, const struct lab *lab, const char *name,
@@ -287,7 +273,7 @@ int lesson_note_step(const struct lab *lab, const struct lesson *lesson, unsigne
 static bool needs_assignments(const struct lab *lab, const char *word, bool accepts_copy)
 {
 	if (strpbrk(word, "./") || !word[strspn(word, "0123456789")] ||
-	    lesson_name_is_reserved(lab->arena, word))
+	    (lesson_is_built_in(lab->arena, word) && !class_assigned_text(lab, word)))
 		return false;
 	return !accepts_copy || !class_assigned_text(lab, word);
 }

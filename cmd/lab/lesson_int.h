@@ -244,8 +244,6 @@ void lesson_progress_merge(struct props *progress, const struct props *other);
 /* ---- lesson.c ---- */
 
 bool lesson_is_built_in(struct arena *a, const char *name);
-/* Only the built-in lessons of 0.7.0 are: a teacher may already use the name of a later one. */
-bool lesson_name_is_reserved(struct arena *a, const char *name);
 /* A built-in lesson by name or number, an assigned one, or a file, for `student` (NULL: the owner
  * of a lab). In the lab's arena. E_NOT_FOUND, E_MALFORMED, -errno. */
 MUST_USE int lesson_read(struct lesson *out, const struct lab *lab, const char *word,

@@ -239,17 +239,24 @@ ben,"Ben","1002",0,2'
 
 @test "grades: an assignment keeps its name when a release adds such a built-in lesson" {
 	class_of ann
-	joins ann
+	ham_steps t | assign hw
+	sed -i s/^hw/ask-doctor/ state/kavka/labs/lab/assignments.properties
+	ham_steps t | assign ask-doctor
+	kavka producer ann.t --value ham
+	sheet_is ann=2 ask-doctor
+}
+
+@test "grades: no built-in lesson takes over the grades of a teacher's lesson on its subject" {
+	class_of ann
 	ham_steps t | assign troubleshooting
-	[ "$(as ann lab lesson troubleshooting --step 1 --json | jq .steps)" = 2 ]
 	kavka producer ann.t --value ham
 	sheet_is ann=2 troubleshooting
 	kavka lab assign --remove troubleshooting
-	column_is() { [ "$(kavka lab grade --output gradebook | cut -d, -f 3 | xargs)" = "$1" ]; }
-	column_is "troubleshooting (recorded passes) 2"
+	# The page has a column for each listed lesson with grades.
+	kavka lab lesson --list --json | jq -se 'all(.hasGrades | not)'
 	kavka topics create ann.audit --config retention.ms=3600000 --wait
-	sheet_is ann=1 troubleshooting
-	column_is "troubleshooting (out of 4) 1"
+	sheet_is ann=1 ask-doctor
+	[ "$(kavka lab grade --output gradebook | sed 1d)" = 'ann,"ann",1,2' ]
 }
 
 @test "grades: assign notes the checks whose evidence expires" {

@@ -34,6 +34,6 @@ setup_file()
 	take auto-commit
 }
 
-@test "lesson troubleshooting" {
-	take troubleshooting
+@test "lesson ask-doctor" {
+	take ask-doctor
 }

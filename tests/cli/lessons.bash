@@ -435,7 +435,7 @@ take_racks()
 	act 5
 }
 
-take_troubleshooting()
+take_ask_doctor()
 {
 	act 1
 	pending 2

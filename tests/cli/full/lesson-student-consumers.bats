@@ -33,6 +33,6 @@ setup_file()
 	take auto-commit
 }
 
-@test "student's lesson troubleshooting" {
-	take troubleshooting
+@test "student's lesson ask-doctor" {
+	take ask-doctor
 }
