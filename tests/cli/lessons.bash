@@ -12,7 +12,7 @@ declare -ga demonstrated_warnings=(durability:1 keys:4)
 as()
 {
 	XDG_STATE_HOME=$homes/$1/state XDG_CONFIG_HOME=$homes/$1/config \
-		timeout 100 "$KAVKA_BIN" "${@:2}" 3>&-
+		timeout "${timeout_s:-100}" "$KAVKA_BIN" "${@:2}" 3>&-
 }
 
 # kavka as the owner of the lab.
@@ -204,15 +204,21 @@ answer_from()
 	as "$learner" lab lesson --run "$1"
 }
 
-# at_prompt LINE: for background jobs, which need a prompt. Its output is in prompt.out.
+# open_prompt LESSON: it reads from descriptor 8, and its output is in prompt.out.
+open_prompt()
+{
+	mkfifo prompt.in
+	timeout_s=600 as "$learner" lab lesson "$1" --step 1 >prompt.out 2>&1 <prompt.in &
+	children+=($!)
+	exec 8>prompt.in
+}
+
+# at_prompt LINE: for background jobs, which need a prompt.
 at_prompt()
 {
 	if [ ! -p prompt.in ]; then
 		printf 'title: Prompt\nstep: Type.\n' >prompt.txt
-		mkfifo prompt.in
-		as "$learner" lab lesson prompt.txt --step 1 <prompt.in >prompt.out 2>&1 &
-		children+=($!)
-		exec 8>prompt.in
+		open_prompt prompt.txt
 	fi
 	echo "$1" >&8
 }

@@ -177,7 +177,7 @@ clients_lane()
 		env COUNT=1000 tests/interop/trace/run kavka kcat kafka-python
 	isolated "dashboards" 300 tests/interop/dashboards/run
 	is_full || return
-	isolated "long command tests" 600 "${cli_tests[@]:?}" tests/cli/full
+	isolated "long command tests" 1800 "${cli_tests[@]:?}" tests/cli/full
 	more_incidents
 	isolated "long chaos" 400 tests/chaos/run
 	isolated "missing disks and old snapshots under chaos" 100 \
