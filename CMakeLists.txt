@@ -6,6 +6,7 @@ project(kavka VERSION 0.8.0 LANGUAGES C
 
 # ---- Options ---------------------------------------------------------------------------------
 option(KAVKA_EXTRAS "Build Connect, the registry, labs, the web page and whole-cluster jobs" ON)
+option(KAVKA_QUICK_BUILD "Optimize only hot code (cmake/cold.cmake)" OFF)
 option(KAVKA_COVERAGE "Count lines and branches with gcov" OFF)
 set(KAVKA_SANITIZE "" CACHE STRING "Sanitizer of the build: empty, address (with UBSan) or thread")
 option(KAVKA_FUZZ "Build the fuzz targets (clang with libFuzzer)" OFF)
@@ -70,7 +71,14 @@ if(KAVKA_FUZZ)
 	add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
 if(KAVKA_FAULTS)
-	add_compile_definitions(KAVKA_FAULTS)
+	# Only its users get the macro, so a compiler cache has all other objects already.
+	file(GLOB_RECURSE fault_sources CONFIGURE_DEPENDS lib/*.c broker/*.c tests/sim/*.c)
+	foreach(source ${fault_sources})
+		file(STRINGS ${source} uses REGEX "FAULT\\(|KAVKA_FAULTS")
+		if(uses)
+			set_property(SOURCE ${source} PROPERTY COMPILE_DEFINITIONS KAVKA_FAULTS)
+		endif()
+	endforeach()
 endif()
 
 # ---- Libraries (all Debian packages) ---------------------------------------------------------
@@ -78,15 +86,16 @@ endif()
 include(cmake/libraries.cmake)
 include(cmake/platform.cmake)
 include(cmake/embed.cmake)
+include(cmake/cold.cmake)
 
 # ---- Folders ---------------------------------------------------------------------------------
 # kavka_folder(NAME FOLDER DEPENDENCY...): a static library kavka_NAME of the sources in a folder
 # and its subfolders. Includes name the folder of a header: "base/err.h", "log/log.h", and for
 # commands "cmd/cli/output.h". In lib and broker, tests/lint allows only those of the dependencies.
 function(kavka_folder name folder)
-	file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.c)
+	file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${folder}/*.c)
 	string(REGEX MATCH "^(lib|broker)" parent ${folder})
-	add_library(kavka_${name} STATIC ${sources})
+	kavka_library(kavka_${name} ${sources})
 	target_link_libraries(kavka_${name} PUBLIC ${ARGN})
 	target_include_directories(kavka_${name} PUBLIC ${CMAKE_SOURCE_DIR}/${parent})
 endfunction()
@@ -191,7 +200,7 @@ endif()
 file(GLOB_RECURSE cmd_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} cmd/*.c)
 list(JOIN extra_folders "|" extra_pattern)
 list(FILTER cmd_sources EXCLUDE REGEX "^(cmd/main.c|cmd/cli|${extra_pattern})(/|$)")
-add_library(kavka_cmd STATIC ${cmd_sources})
+kavka_library(kavka_cmd ${cmd_sources})
 target_link_libraries(kavka_cmd PUBLIC kavka_cli kavka_backup kavka_diagnosis kavka_spec
 	kavka_transfer kavka_broker_server)
 embed_files(kavka_cmd completion_templates completions)
@@ -205,6 +214,10 @@ endif()
 add_executable(kavka cmd/main.c)
 target_link_libraries(kavka PRIVATE kavka_commands)
 kavka_program(kavka)
+if(CMAKE_INTERPROCEDURAL_OPTIMIZATION)
+	# A long link. In a log, Ninja names a job when it ends, but in this pool at its start.
+	set_target_properties(kavka PROPERTIES JOB_POOL_LINK console)
+endif()
 include(cmake/install.cmake)
 
 # ---- Tests -----------------------------------------------------------------------------------
