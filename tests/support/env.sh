@@ -36,8 +36,8 @@ wait_for()
 	done
 }
 
-# with_progress LOG COMMAND...: appends COMMAND's output to LOG. Meanwhile prints the elapsed time
-# and LOG's last line every $PROGRESS_S seconds, 15 by default.
+# with_progress LOG COMMAND...: appends COMMAND's output to LOG. Meanwhile prints the elapsed time,
+# $PROGRESS_PREFIX and LOG's last line every $PROGRESS_S seconds, 15 by default.
 with_progress()
 {
 	local status=0 ticker
@@ -53,12 +53,14 @@ with_progress()
 # A background job ignores Ctrl-C, so it watches its script.
 print_progress()
 {
-	local begun=$SECONDS printed=$SECONDS
+	local begun=$SECONDS printed=$SECONDS line
 
 	while sleep 1 >/dev/null 2>&1 && kill -0 $$ 2>/dev/null; do
 		[ $((SECONDS - printed)) -ge "${PROGRESS_S:-15}" ] || continue
 		printed=$SECONDS
-		printf '%6d s  %.69s\n' $((printed - begun)) "$(tail -n 1 "$1" | tr -d '\0\r')"
+		line=$(tail -n 1 "$1" | tr -d '\0\r')
+		line=${line/C object CMakeFiles*.dir\//} # or the file's name would be cut off
+		printf '%6d s  %.69s\n' $((printed - begun)) "${PROGRESS_PREFIX:-}$line"
 	done
 }
 

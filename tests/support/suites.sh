@@ -175,7 +175,7 @@ run_watched()
 # run_logged NAME SECONDS COMMAND...: sets the caller's log, wall_s and cpu_s.
 run_logged()
 {
-	local name=$1 limit_s=$2 rc user_s system_s TIMEFORMAT='%0R %0U %0S'
+	local name=$1 limit_s=$2 rc user_s system_s TIMEFORMAT='%0R %0U %0S' PROGRESS_PREFIX="$1: "
 
 	log=$suites_logs/${name// /-}.log
 	shift 2
