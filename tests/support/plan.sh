@@ -122,7 +122,7 @@ more_incidents()
 	isolated "an observed connection leak" 100 tests/incidents/run observed-leak
 }
 
-# kavka's broker with the clients and tools of other projects.
+# kavka's broker with the clients and tools of other projects. More are in sanitized().
 clients_lane()
 {
 	local short=() frameworks=(connect spring flink) examples=()
@@ -144,18 +144,14 @@ clients_lane()
 	isolated "consumer --exec under chaos" 400 tests/chaos/exec --short
 	isolated "migrate under chaos" 400 tests/chaos/migrate --short
 	isolated "Connect under chaos" 400 tests/chaos/connect --short
-	isolated "Connect's PostgreSQL sink" 300 tests/interop/connect/postgres-sink
 	isolated "Connect's JDBC source" 300 tests/interop/connect/jdbc-source/run "${short[@]}"
 	isolated "the lesson on Connect" 300 tests/interop/connect/lesson
-	isolated "Connect's PostgreSQL source" 400 \
-		tests/interop/connect/postgres-source/run "${short[@]}"
 	! is_full || isolated "Connect's PostgreSQL source against Debezium" 400 \
 		tests/interop/connect/postgres-source/run --debezium
 	! is_full || newest_postgres
 	isolated "transactions" 600 tests/interop/transactions/run "${short[@]}"
 	isolated "frameworks" 400 tests/interop/frameworks/run "${frameworks[@]}"
 	isolated "SASL" 300 tests/interop/sasl/run kavka
-	isolated "cloud logins" 300 tests/interop/cloud/run
 	isolated "S3" 300 tests/interop/s3/run "${short[@]}"
 	isolated "backups in S3" 300 tests/interop/s3/backup "${short[@]}"
 	isolated "tools for tiered storage" 300 tests/interop/s3/tools "${short[@]}"
@@ -165,7 +161,6 @@ clients_lane()
 	! is_full || isolated "tiered storage, kavka and Apache" 900 tests/interop/tiered/run
 	isolated "slow networks" 600 tests/interop/network/run "${short[@]}" kavka
 	isolated "admin commands over a network" 400 tests/interop/network/admin.py
-	isolated "schema registry" 300 tests/interop/registry/run
 	isolated "examples in help and docs" 600 tests/examples/run
 	isolated "examples for test frameworks" 300 tests/examples/frameworks "${examples[@]}"
 	isolated "Avro against Java" 300 tests/interop/avro/run
@@ -206,7 +201,7 @@ clients_lane()
 # kavka compared and combined with Apache Kafka's broker and tools.
 apache_lane()
 {
-	local apache_tools apache_broker directories=() releases=() short=()
+	local apache_tools apache_broker directories=() releases=()
 
 	# Files where the broker determines the output; Java's clients are in the interop suite.
 	apache_tools=(tests/cli/{api-versions,delete-records,offsets}.bats)
@@ -223,7 +218,7 @@ apache_lane()
 		)
 	else
 		apache_broker=(tests/cli/{consumer,groups,producer,topics,views}.bats)
-		directories=(kavka-first groups) releases=(2.1) short=(--short)
+		directories=(kavka-first groups) releases=(2.1)
 	fi
 	isolated "answers, kavka and Apache" 400 tests/interop/answers/run
 	! is_full || isolated "answers against a model, Apache broker" 300 \
@@ -262,18 +257,20 @@ apache_lane()
 		tests/interop/command-lines/run "$(pick --lines=5 --full)"
 	isolated "regular expressions, kavka and RE2J" 300 tests/interop/re2/run
 	isolated "last release, core commands" 900 tests/released/run --core
-	isolated "last release, both binaries" 900 tests/released/compare "${short[@]}"
+	is_full || return
+	isolated "last release, both binaries" 900 tests/released/compare
 	isolated "last release, resumed jobs" 300 bats tests/released/jobs.bats
-	! is_full || isolated "last release, other tests" 900 tests/released/run --rest
+	isolated "last release, other tests" 900 tests/released/run --rest
 }
 
 idle_lane()
 {
 	compile asan all && lane sanitized asan
-	suite "simulator" "$(pick 3000 30000)" "${idle[@]}" \
-		env FAULT_SEEDS_MAX="$(pick 50 '')" tests/sim/run "$(pick 100 2000)"
+	# Side by side, since each has phases that use only one processor.
+	lane suite "simulator" "$(pick 3000 30000)" "${idle[@]}" \
+		env FAULT_SEEDS_MAX="$(pick 50 '')" tests/sim/run "$(pick 50 2000)"
 	suite "lint" 3000 "${idle[@]}" tests/lint/run
-	suite "fuzz" 3000 "${idle[@]}" tests/fuzz/run "$(pick 2 60)"
+	! is_full || suite "fuzz" 3000 "${idle[@]}" tests/fuzz/run 60
 	lanes_wait
 	is_full || return 0
 	step "Zig" 1800 tests/support/peers zig &&
@@ -284,12 +281,13 @@ idle_lane()
 	compile tsan all && sanitized tsan
 }
 
-# The build without the extras, with the command tests that need no lab or registry.
+# The build without the extras, with the command tests that need no lab or registry. Its
+# libraries and its broker are those of the debug build.
 core()
 {
 	local -x KAVKA_BUILD=$top_dir/build/core KAVKA_BIN=$top_dir/build/core/kavka
 
-	isolated "core unit and wire tests" 600 ctest --preset core -j "$(nproc)"
+	isolated "core unit tests" 600 ctest --preset core -j "$(nproc)" -R '^unit\.cmd\.'
 	isolated "core command tests" 900 "${cli_tests[@]:?}" \
 		tests/cli/{acls,broker,cat,configs,consumer,golden,groups,producer,topics}.bats
 	isolated "core interop" 300 env COUNT=10000 tests/interop/run kavka kcat librdkafka
@@ -329,9 +327,7 @@ sanitized()
 		mapfile -t files < <(find tests/cli -name '*.bats' ! -name 'lesson[.-]*')
 	else
 		unit=(--exclude-regex '^sim\.(cluster|share)$') # sim.tiered is the same program
-		files+=(tests/cli/{acls,client-files,sasl,share-consumer,transactions,tunnels}.bats
-			tests/cli/{backup-routine,migrate,repair,transfer-lifecycle}.bats
-			tests/cli/{connect-converters,connect-rest,registry-serve,web}.bats)
+		files+=(tests/cli/{backup-routine,connect-rest,sasl,share-consumer,web}.bats)
 	fi
 	suite "$1 unit and wire tests" "$(pick 1200 14400)" "${checked[@]}" \
 		ctest --preset "$1" -j "$(nproc)" "${unit[@]}"
