@@ -8,7 +8,8 @@
  *
  * Waking a thread costs more than a read. So a consumer's part that would only wait is not called,
  * but put on standby: its owner starts the call when a partition changes, and otherwise never hears
- * of this Fetch. One part is always called, and keeps the time for all.
+ * of this Fetch. One part is always called, and keeps the time for all. For a consumer that opens no
+ * session, such as librdkafka, the connection keeps an implicit one to the same end.
  *
  * A request whose session belongs to another shard is forwarded there. If the session is not known
  * (any more), the client is told so and opens a new one. A second request of a session waits until
@@ -234,7 +235,8 @@ static void fetch_update_session(struct fetch *f, struct fetch_session *s)
 		.acls_number = request_acls_number(f->request),
 	};
 	bool is_other_reader = memcmp(&reader, &s->reader, sizeof(reader)) != 0;
-	bool is_new = list_empty(&s->all);
+	bool is_full = fetch_is_full(body);
+	uint64_t last_turn = s->last_turn;
 
 	for (int32_t i = 0; i < body->topics_count; i++) {
 		const struct fetch_request_topic *topic = &body->topics[i];
@@ -245,8 +247,14 @@ static void fetch_update_session(struct fetch *f, struct fetch_session *s)
 		session_look_up(s, &id, &name);
 		s->has_unknown_topics |= name.len == 0;
 		refusal = fetch_refusal(f, name);
-		for (int32_t j = 0; j < topic->partitions_count; j++)
-			fetch_session_ask(s, id, name, &topic->partitions[j])->refusal = refusal;
+		for (int32_t j = 0; j < topic->partitions_count; j++) {
+			struct fetch_partition *p =
+				fetch_session_ask(s, id, name, &topic->partitions[j]);
+
+			p->refusal = refusal;
+			if (is_full && p->turn <= last_turn)
+				p->turn = ++s->last_turn; /* in the request's order */
+		}
 	}
 	for (int32_t i = 0; i < body->forgotten_topics_data_count; i++) {
 		const struct fetch_request_forgotten_topic *topic = &body->forgotten_topics_data[i];
@@ -257,8 +265,10 @@ static void fetch_update_session(struct fetch *f, struct fetch_session *s)
 	}
 	s->reader = reader;
 	f->is_other_reader = is_other_reader;
+	if (is_full && s->is_kept)
+		fetch_session_forget_unnamed(s, last_turn);
 	/* A name may belong to another topic by now, and an unknown id may have a name. */
-	if (!is_new && (is_other_reader || !s->uses_topic_ids || s->has_unknown_topics))
+	if (!is_full && (is_other_reader || !s->uses_topic_ids || s->has_unknown_topics))
 		fetch_review_session(f, s, is_other_reader);
 }
 
@@ -277,7 +287,7 @@ static struct shard *session_home(const struct fetch_session *s)
 	struct shard *home = NULL;
 
 	for (unsigned i = 0; i < s->shard->broker->shard_count; i++) {
-		if (!s->parts[i])
+		if (!s->parts[i] || s->parts[i]->partition_count == 0)
 			continue;
 		if (home)
 			return NULL;
@@ -293,58 +303,88 @@ static size_t sessions_bytes_max(const struct request *r)
 	return r->memory_max ? r->memory_max / r->shard->broker->shard_count : SIZE_MAX;
 }
 
-static void fetch_begin(struct fetch *f)
+/* The session of a full Fetch: a new one, or the connection's implicit one. */
+static struct fetch_session *fetch_open_session(struct fetch *f, int64_t now_ms)
+{
+	struct request *r = f->request;
+	struct fetch_sessions *sessions = fetch_sessions_of(r->shard);
+	struct fetch_session *s = r->conn_watchers ? fetch_session_of_connection(r) : NULL;
+	bool is_privileged = f->replica_id >= 0 && fetch_refusal(f, STR_NULL) == KERR_NONE;
+	bool is_implicit = r->conn_watchers && f->replica_id < 0 && !fetch_is_repair(r) &&
+			   f->body->session_epoch == FETCH_EPOCH_FINAL;
+
+	fetch_close_old_session(f);
+	if (s && (!is_implicit || s->fetch || s->version != r->version)) {
+		fetch_sessions_remove(sessions, s);
+		s = NULL;
+	}
+	if (!s)
+		s = fetch_session_new(r->shard, is_privileged, r->version >= 13, fetch_there);
+	s->fetch = f;
+	fetch_update_session(f, s);
+	r->home = session_home(s);
+	if (f->body->session_epoch == FETCH_EPOCH_INITIAL) {
+		/* A session stays on its shard. A follower that had better be on another one, as
+		 * writers wait for it, begins the session there, with its next request. */
+		r->moves = f->replica_id >= 0 && request_should_move(r);
+		if (!r->moves && fetch_sessions_fit(sessions, s, sessions_bytes_max(r), now_ms))
+			fetch_sessions_keep(sessions, s, now_ms);
+		return s;
+	}
+	/* A connection that reads only one shard moves there, which an implicit session would
+	 * prevent. The session's partitions are already charged to the caches. */
+	is_implicit = is_implicit && !r->home && s->partitions.count > 0 && budget_try_cache(0);
+	if (is_implicit && !s->is_kept)
+		fetch_sessions_keep_implicit(sessions, s, r);
+	else if (!is_implicit && s->is_kept)
+		fetch_sessions_remove(sessions, s);
+	return s;
+}
+
+/* The session of an incremental Fetch. NULL: the Fetch is refused, or waits for the session. */
+static struct fetch_session *fetch_continue_session(struct fetch *f, int64_t now_ms)
 {
 	struct request *r = f->request;
 	const struct fetch_request *body = f->body;
 	struct fetch_sessions *sessions = fetch_sessions_of(r->shard);
-	int64_t now_ms = env_mono_us(r->shard->env) / 1000;
+	struct fetch_session *s = fetch_sessions_find(sessions, body->session_id);
 	enum kafka_error error = KERR_NONE;
-	struct fetch_session *s;
+	size_t bytes_before;
 
-	if (fetch_is_full(body)) {
-		bool is_privileged = f->replica_id >= 0 && fetch_refusal(f, STR_NULL) == KERR_NONE;
-
-		fetch_close_old_session(f);
-		s = fetch_session_new(r->shard, is_privileged, r->version >= 13, fetch_there);
-		fetch_update_session(f, s);
-		r->home = session_home(s);
-		/* A session stays on its shard. A follower that had better be on another one, as
-		 * writers wait for it, begins the session there, with its next request. */
-		if (body->session_epoch == FETCH_EPOCH_INITIAL) {
-			r->moves = f->replica_id >= 0 && request_should_move(r);
-			if (!r->moves &&
-			    fetch_sessions_fit(sessions, s, sessions_bytes_max(r), now_ms))
-				fetch_sessions_keep(sessions, s, now_ms);
-		}
-	} else {
-		size_t bytes_before;
-
-		s = fetch_sessions_find(sessions, body->session_id);
-		if (s && s->fetch) {
-			list_push_back(&s->queue, &f->queued);
-			return;
-		}
-		s = fetch_sessions_use(sessions, body->session_id, body->session_epoch,
-				       r->version >= 13, now_ms, &error);
-		if (!s) {
-			fetch_refuse(f, error);
-			return;
-		}
-		r->home = s->shard;
-		bytes_before = s->bytes;
-		fetch_update_session(f, s);
-		if (s->bytes > bytes_before &&
-		    !fetch_sessions_fit(sessions, s, sessions_bytes_max(r), now_ms))
-			error = KERR_FETCH_SESSION_ID_NOT_FOUND;
-		if (s->partitions.count == 0 || error != KERR_NONE) {
-			fetch_sessions_remove(sessions, s);
-			fetch_refuse(f, error);
-			return;
-		}
+	if (s && s->fetch) {
+		list_push_back(&s->queue, &f->queued);
+		return NULL;
 	}
-	f->session = s;
+	s = fetch_sessions_use(sessions, body->session_id, body->session_epoch, r->version >= 13,
+			       now_ms, &error);
+	if (!s) {
+		fetch_refuse(f, error);
+		return NULL;
+	}
+	r->home = s->shard;
+	bytes_before = s->bytes;
+	fetch_update_session(f, s);
+	if (s->bytes > bytes_before &&
+	    !fetch_sessions_fit(sessions, s, sessions_bytes_max(r), now_ms))
+		error = KERR_FETCH_SESSION_ID_NOT_FOUND;
+	if (s->partitions.count == 0 || error != KERR_NONE) {
+		fetch_sessions_remove(sessions, s);
+		fetch_refuse(f, error);
+		return NULL;
+	}
 	s->fetch = f;
+	return s;
+}
+
+static void fetch_begin(struct fetch *f)
+{
+	int64_t now_ms = env_mono_us(f->request->shard->env) / 1000;
+	struct fetch_session *s = fetch_is_full(f->body) ? fetch_open_session(f, now_ms)
+							 : fetch_continue_session(f, now_ms);
+
+	if (!s)
+		return;
+	f->session = s;
 	fetch_call_parts(f);
 }
 
@@ -361,7 +401,7 @@ static void fetch_end(struct fetch *f)
 	list_init(&queue);
 	while ((next = list_pop_front(&s->queue)) != NULL)
 		list_push_back(&queue, next);
-	if (s->id == FETCH_SESSION_NONE || s->is_removed)
+	if (!s->is_kept || s->is_removed)
 		fetch_session_close(s);
 	/* The first of these has the session now, if there still is one. The others find it taken,
 	 * and wait again. */

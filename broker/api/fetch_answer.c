@@ -7,6 +7,27 @@
 
 #include <stdlib.h>
 
+/* A full response also lists the partitions of a part that stayed on standby. They have not changed
+ * since their last read. */
+static void part_repeat_reads(struct fetch *f, struct fetch_part *part)
+{
+	struct fetch_partition *p;
+
+	LIST_FOREACH (&part->asked, p, struct fetch_partition, update) {
+		struct fetch_read *read = arena_zalloc(&f->request->arena, sizeof(*read));
+
+		read->partition = p;
+		read->result.high_watermark = p->sent_high_watermark;
+		read->result.last_stable_offset = p->last_stable_offset;
+		read->result.log_start_offset = p->sent_log_start_offset;
+		read->result.diverging_epoch = -1;
+		read->preferred_replica = -1;
+		read->next = part->reads;
+		part->reads = read;
+		part->read_count++;
+	}
+}
+
 /* Gives what all parts have read, in the turn of the partitions. */
 static struct fetch_read **fetch_take_reads(struct fetch *f)
 {
@@ -14,8 +35,13 @@ static struct fetch_read **fetch_take_reads(struct fetch *f)
 	struct fetch_part **parts = f->session->parts;
 	struct fetch_read **reads;
 
-	for (unsigned shard = 0; shard < shard_count; shard++)
-		f->read_count += parts[shard] ? parts[shard]->read_count : 0;
+	for (unsigned shard = 0; shard < shard_count; shard++) {
+		if (!parts[shard])
+			continue;
+		if (fetch_is_full(f->body) && !parts[shard]->reads)
+			part_repeat_reads(f, parts[shard]);
+		f->read_count += parts[shard]->read_count;
+	}
 	reads = arena_array(&f->request->arena, f->read_count, sizeof(struct fetch_read *));
 	for (unsigned shard = 0; shard < shard_count; shard++) {
 		if (!parts[shard])
@@ -95,6 +121,7 @@ static bool session_has_news(struct fetch_session *s, struct fetch_read *read)
 	/* Who has to truncate takes nothing else from the answer, and is to be told again. */
 	p->sent_high_watermark = is_error || is_diverging ? -1 : result->high_watermark;
 	p->sent_log_start_offset = is_error ? -1 : result->log_start_offset;
+	p->last_stable_offset = result->last_stable_offset;
 	return has_news;
 }
 

@@ -10,7 +10,7 @@
  * because another part has returned.
  *
  * The waiters stay when the part returns, and keep marking the partitions that the next Fetch has
- * to read. Only a sessionless Fetch removes them. They also start the call of a part that is on
+ * to read. Only a temporary session removes them. They also start the call of a part that is on
  * standby (see fetch.c).
  *
  * If the records are not in the page cache, other threads read them first, so that this shard does
@@ -294,7 +294,7 @@ static bool is_settled(const struct fetch_part *part, const struct fetch_read *r
 		return false;
 	if (f->replica_id < 0)
 		return !replica_set_sends_on(part->on->replicas, f->rack);
-	return part->session->id != FETCH_SESSION_NONE &&
+	return part->session->is_kept &&
 	       partition_follower_settle(p, f->replica_id, &part->fetched_ms);
 }
 
@@ -416,7 +416,7 @@ static void part_try_idle(struct fetch_part *part)
 {
 	struct fetch_partition *fp;
 
-	if (part->replica_id >= 0 || part->session->id == FETCH_SESSION_NONE)
+	if (part->replica_id >= 0 || !part->session->is_kept)
 		return;
 	LIST_FOREACH (&part->changed, fp, struct fetch_partition, changed) {
 		if (!fp->read || !fp->read->is_current)
@@ -435,7 +435,7 @@ static void part_return(struct fetch_part *part)
 	part_try_idle(part);
 	for (struct fetch_read *read = part->reads; read; read = read->next) {
 		read->partition->read = NULL;
-		if (part->session->id == FETCH_SESSION_NONE)
+		if (!part->session->is_kept)
 			partition_let_go(read->partition);
 	}
 	shard_release(&part->call);

@@ -8,6 +8,7 @@ struct fetch_sessions {
 	unsigned slot_max;
 	struct map by_id;
 	struct list_node lru; /* least recently used first */
+	struct list_node implicit;
 	uint64_t evicted_count;
 };
 
@@ -19,6 +20,7 @@ struct fetch_sessions *fetch_sessions_new(struct shard *shard, unsigned slot_max
 	c->slot_max = slot_max;
 	map_init(&c->by_id);
 	list_init(&c->lru);
+	list_init(&c->implicit);
 	return c;
 }
 
@@ -130,16 +132,45 @@ void fetch_sessions_keep(struct fetch_sessions *c, struct fetch_session *s, int6
 	struct env *env = c->shard->env;
 	uint32_t random;
 
-	assert(s->id == FETCH_SESSION_NONE && !s->fetch);
+	assert(!s->is_kept);
 	if (!sessions_make_room(c, s, now_ms))
 		return;
 	env->ops->random(env, &random, sizeof(random));
 	s->id = sessions_new_id(c, random);
 	s->epoch = 1;
+	s->is_kept = true;
 	s->created_ms = s->last_used_ms = now_ms;
 	map_put(&c->by_id, &s->node, &s->id, sizeof(s->id));
 	list_push_back(&c->lru, &s->link);
 	assert(c->by_id.count <= c->slot_max);
+}
+
+static void session_connection_closed(struct conn_watcher *w)
+{
+	struct fetch_session *s = CONTAINER_OF(w, struct fetch_session, watcher);
+
+	fetch_sessions_remove(s->shard->fetch_sessions, s);
+}
+
+void fetch_sessions_keep_implicit(struct fetch_sessions *c, struct fetch_session *s,
+				  const struct request *r)
+{
+	assert(!s->is_kept);
+	s->is_kept = true;
+	s->version = r->version;
+	s->watcher.closed = session_connection_closed;
+	list_push_back(r->conn_watchers, &s->watcher.link);
+	list_push_back(&c->implicit, &s->link);
+}
+
+struct fetch_session *fetch_session_of_connection(const struct request *r)
+{
+	struct conn_watcher *w;
+
+	LIST_FOREACH (r->conn_watchers, w, struct conn_watcher, link)
+		if (w->closed == session_connection_closed)
+			return CONTAINER_OF(w, struct fetch_session, watcher);
+	return NULL;
 }
 
 struct fetch_session *fetch_sessions_use(struct fetch_sessions *c, int32_t id, int32_t epoch,
@@ -208,6 +239,18 @@ static void session_forget(struct fetch_session *s, struct fetch_partition *p)
 	budget_release(BUDGET_CACHES, p->bytes);
 }
 
+/* Whether the name now belongs to another topic, perhaps on another shard, or was not known before.
+ * Only a session that the client knows remembers the name of a deleted topic. */
+static bool is_other_topic(const struct fetch_session *s, const struct fetch_partition *p,
+			   struct uuid topic_id, struct str topic)
+{
+	if (!uuid_eq(p->topic_id, topic_id))
+		return true;
+	if (str_is_null(p->topic))
+		return topic.len > 0;
+	return topic.len == 0 && s->id == FETCH_SESSION_NONE;
+}
+
 struct fetch_partition *fetch_session_ask(struct fetch_session *s, struct uuid topic_id,
 					  struct str topic,
 					  const struct fetch_request_partition *asked)
@@ -217,9 +260,7 @@ struct fetch_partition *fetch_session_ask(struct fetch_session *s, struct uuid t
 	struct map_node *node = map_get(&s->partitions, key, key_len);
 	struct fetch_partition *p = node ? CONTAINER_OF(node, struct fetch_partition, node) : NULL;
 
-	if (p && (!uuid_eq(p->topic_id, topic_id) || (str_is_null(p->topic) && topic.len > 0))) {
-		/* The name now belongs to another topic, perhaps on another shard; or the name was
-		 * not known before. */
+	if (p && is_other_topic(s, p, topic_id, topic)) {
 		session_forget(s, p);
 		p = NULL;
 	}
@@ -265,6 +306,15 @@ void fetch_session_forget(struct fetch_session *s, struct uuid topic_id, struct 
 		session_forget(s, CONTAINER_OF(node, struct fetch_partition, node));
 }
 
+void fetch_session_forget_unnamed(struct fetch_session *s, uint64_t last_turn)
+{
+	struct fetch_partition *p;
+
+	LIST_FOREACH (&s->all, p, struct fetch_partition, link)
+		if (p->turn <= last_turn)
+			session_forget(s, p);
+}
+
 void fetch_part_free_forgotten(struct fetch_part *part)
 {
 	struct fetch_partition *p;
@@ -283,6 +333,7 @@ static void session_free(struct fetch_session *s)
 	struct fetch_partition *p;
 
 	assert(list_empty(&s->queue));
+	list_remove(&s->watcher.link);
 	LIST_FOREACH (&s->all, p, struct fetch_partition, link) {
 		fetch_waiter_remove(&p->waiter);
 		free(p);
@@ -311,7 +362,7 @@ void fetch_session_close(struct fetch_session *s)
 	struct fetch_partition *p;
 
 	assert(!s->fetch && s->closing_count == 0);
-	if (s->id != FETCH_SESSION_NONE)
+	if (s->is_kept)
 		LIST_FOREACH (&s->all, p, struct fetch_partition, link)
 			session_forget(s, p);
 	for (unsigned i = 0; i < s->shard->broker->shard_count; i++) {
@@ -331,7 +382,9 @@ void fetch_session_close(struct fetch_session *s)
 void fetch_sessions_remove(struct fetch_sessions *c, struct fetch_session *s)
 {
 	assert(!s->is_removed);
-	map_remove(&c->by_id, &s->node);
+	if (s->id != FETCH_SESSION_NONE)
+		map_remove(&c->by_id, &s->node);
+	list_remove(&s->watcher.link);
 	list_remove(&s->link);
 	s->is_removed = true;
 	if (!s->fetch)
@@ -345,6 +398,8 @@ void fetch_sessions_free(struct fetch_sessions *c)
 	if (!c)
 		return;
 	LIST_FOREACH (&c->lru, s, struct fetch_session, link)
+		session_free(s);
+	LIST_FOREACH (&c->implicit, s, struct fetch_session, link)
 		session_free(s);
 	map_fini(&c->by_id);
 	free(c);

@@ -3,8 +3,11 @@
  *
  * A session lives on the shard of the connection that opened it, and its id encodes that shard:
  * requests from connections of other shards are forwarded. Each shard has its share of
- * max.incremental.fetch.session.cache.slots, as the shards of Apache Kafka's cache do. A
- * sessionless Fetch gets a temporary session with id 0.
+ * max.incremental.fetch.session.cache.slots, as the shards of Apache Kafka's cache do.
+ *
+ * A sessionless Fetch gets a session with id 0. That ends with the Fetch, unless the connection
+ * keeps it for its next one as an implicit session, which takes no slot and is unknown to the
+ * client.
  *
  * The partitions of a session belong to other shards, their owners. For each owner the session has
  * a `struct fetch_part`, which reads them for a Fetch (api/fetch_read.c), and keeps a waiter on
@@ -22,7 +25,7 @@
 #include "base/map.h"
 #include "base/uuid.h"
 #include "replica/replica.h"
-#include "shard/shard.h"
+#include "request/request.h"
 #include "wire/errors.h"
 #include "wire/messages.h"
 
@@ -45,6 +48,7 @@ struct fetch_partition {
 	int32_t index;                                      /* fixed, any thread */
 	uint32_t bytes;                                     /* of this allocation */
 	int64_t sent_high_watermark, sent_log_start_offset; /* -1: none yet, or an error */
+	int64_t last_stable_offset;                         /* of the same read */
 
 	/* the session's shard; the owner reads them while the part is called */
 	struct list_node update;              /* of part->asked or part->forgotten */
@@ -125,8 +129,11 @@ struct fetch_session {
 	struct list_node link; /* of the shard's sessions, least recently used first */
 	struct shard *shard;
 	fetch_part_fn *call_part;
-	int32_t id;         /* FETCH_SESSION_NONE: closed after its Fetch */
-	int32_t epoch;      /* that the next request must have */
+	struct conn_watcher watcher; /* of an implicit session */
+	int16_t version;             /* of an implicit session's requests */
+	int32_t id;                  /* FETCH_SESSION_NONE: temporary or implicit */
+	int32_t epoch;               /* that the next request must have */
+	bool is_kept;       /* its partitions stay watched between requests */
 	bool is_privileged; /* a follower's */
 	bool uses_topic_ids;
 	bool has_unknown_topics; /* each request looks them up again */
@@ -179,6 +186,12 @@ void fetch_sessions_keep(struct fetch_sessions *c, struct fetch_session *s, int6
 struct fetch_session *fetch_sessions_use(struct fetch_sessions *c, int32_t id, int32_t epoch,
 					 bool uses_topic_ids, int64_t now_ms,
 					 enum kafka_error *error);
+/* Makes a new session the implicit one of the request's connection, which must have none. It is
+ * removed when the connection closes. */
+void fetch_sessions_keep_implicit(struct fetch_sessions *c, struct fetch_session *s,
+				  const struct request *r);
+/* The implicit session of the request's connection, or NULL. */
+struct fetch_session *fetch_session_of_connection(const struct request *r);
 void fetch_sessions_remove(struct fetch_sessions *c, struct fetch_session *s);
 /* After its last Fetch: frees the session once the owners have released its partitions. */
 void fetch_session_close(struct fetch_session *s);
@@ -190,6 +203,8 @@ struct fetch_partition *fetch_session_ask(struct fetch_session *s, struct uuid t
 					  const struct fetch_request_partition *asked);
 void fetch_session_forget(struct fetch_session *s, struct uuid topic_id, struct str topic,
 			  int32_t index);
+/* Forgets the partitions of an implicit session that no request has named since `last_turn`. */
+void fetch_session_forget_unnamed(struct fetch_session *s, uint64_t last_turn);
 /* After the part has returned: frees its forgotten partitions. */
 void fetch_part_free_forgotten(struct fetch_part *part);
 

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/budget.h"
 #include "base/rng.h"
 #include "unit/broker/api/fetches.h"
 
@@ -222,6 +223,185 @@ static void test_no_record_is_missed_in_any_order_of_tasks(void **state)
 	call_free(c);
 }
 
+/* ---- Implicit sessions --------------------------------------------------------------------- */
+
+/* Its watchers. The teardown of a failed test still finds them. */
+static struct list_node conn;
+
+/* Without a connection, the Fetch gets a temporary session. */
+static struct call *sessionless(struct node *n, struct list_node *watchers, int16_t version,
+				struct fetch_call *f)
+{
+	n->conn_watchers = watchers;
+	return call_begin(n, HOME, API_FETCH, version, &f->body);
+}
+
+static void disconnect(struct node *n)
+{
+	struct list_node *node = list_pop_front(&conn);
+
+	if (node) {
+		struct conn_watcher *w = CONTAINER_OF(node, struct conn_watcher, link);
+
+		w->closed(w);
+	}
+	node_run(n);
+}
+
+static void expect_timeout(struct node *n, struct call *c)
+{
+	node_wait(n, WAIT_MS);
+	assert_true(c->is_done);
+	call_free(c);
+}
+
+static void test_a_sessionless_fetch_wakes_only_shards_with_records(void **state)
+{
+	struct node *n = *state;
+	struct fetch_session_stats stats = {0};
+	struct fetch_call f;
+
+	list_init(&conn);
+	fetch_init(&f, WAIT_MS, 1);
+	for (int32_t i = 0; i < PARTITIONS; i++)
+		fetch_add(&f, i, 0);
+	expect_timeout(n, sessionless(n, &conn, 17, &f));
+	struct call *c = sessionless(n, &conn, 17, &f);
+
+	assert_true(home_runs_alone(n));
+	append(n, FAR, 1, 1);
+	assert_int_equal(partition_count(c), PARTITIONS);
+	expect_record(n, c, FAR);
+	fetch_sessions_stats(n->shards[HOME].shard.fetch_sessions, &stats);
+	assert_int_equal(stats.session_count, 0);
+
+	/* With one shard left, the connection is free to move there. */
+	f.topic.partitions_count = 1;
+	expect_timeout(n, sessionless(n, &conn, 17, &f));
+	assert_true(list_empty(&conn));
+}
+
+static void test_no_implicit_session_without_memory(void **state)
+{
+	struct node *n = *state;
+	struct fetch_call f;
+
+	list_init(&conn);
+	fetch_init(&f, WAIT_MS, 1);
+	fetch_add(&f, NEAR, 0);
+	fetch_add(&f, FAR, 0);
+	budget_init(&(struct budget_options){.bytes = 1});
+	expect_timeout(n, sessionless(n, &conn, 17, &f));
+	budget_init(&(struct budget_options){0});
+	assert_true(list_empty(&conn));
+}
+
+/* The last stable offset stays behind until the record is deleted. */
+static void begin_transaction(struct node *n, struct partition *p)
+{
+	struct batch_options options = BATCH_OPTIONS_DEFAULT;
+	struct batch_builder builder;
+	struct append_result result;
+	struct slice batch;
+
+	options.producer_id = partition_log_end_offset(p);
+	options.producer_epoch = 0;
+	options.base_sequence = 0;
+	options.is_transactional = true;
+	batch_builder_init(&builder, &options);
+	assert_int_equal(batch_builder_add(&builder, 0, SLICE_NULL, SLICE_NULL, NULL, 0), 0);
+	assert_int_equal(batch_builder_finish(&builder, NULL, &batch), 0);
+	partition_append_txn(p, batch, APPEND_CLIENT, 1, &(struct append_txn){.is_checked = false},
+			     &n->world.arena, &result);
+	assert_int_equal(result.error, KERR_NONE);
+	slice_unref(&batch);
+	batch_builder_fini(&builder);
+}
+
+static void change_a_partition(struct node *n, struct rng *rng)
+{
+	int32_t index = (int32_t)rng_below(rng, PARTITIONS);
+	struct partition *p = node_partition(n, ORDERS, index);
+	uint64_t kind = rng_below(rng, 20);
+	int64_t low_watermark;
+
+	if (kind == 0) {
+		world_lead(&n->world, ORDERS, index, 1);
+		node_apply(n);
+	} else if (kind == 1) {
+		assert_int_equal(partition_delete_records(p, -1, &low_watermark), KERR_NONE);
+	} else if (kind == 2 && index == FAR) {
+		begin_transaction(n, p);
+	} else if (kind < 10) {
+		append_only(n, index);
+	}
+	node_run(n);
+}
+
+/* Mostly all partitions at their ends, in rotating order as librdkafka has them. */
+static void random_fetch(struct node *n, struct rng *rng, struct fetch_call *f)
+{
+	int32_t first = (int32_t)rng_below(rng, PARTITIONS);
+	enum read_isolation isolation = rng_below(rng, 20) > 0 ? READ_COMMITTED : READ_UNCOMMITTED;
+
+	fetch_init(f, WAIT_MS, 1);
+	f->body.isolation_level = isolation == READ_COMMITTED ? 1 : 0;
+	f->body.max_bytes = rng_below(rng, 4) == 0 ? 1 : INT32_MAX;
+	for (int32_t i = 0; i < PARTITIONS; i++) {
+		int32_t index = (first + i) % PARTITIONS;
+		int64_t end = partition_read_bound(node_partition(n, ORDERS, index), isolation);
+		uint64_t kind = rng_below(rng, 50);
+
+		if (kind == 0)
+			fetch_add(f, index, end)->current_leader_epoch = 0;
+		else if (kind == 1)
+			fetch_add(f, (int32_t)rng_below(rng, PARTITIONS + 1), end);
+		else if (kind > 2)
+			fetch_add(f, index, end - (kind < 6));
+	}
+}
+
+static void expect_equal(struct node *n, int16_t version, struct call *a, struct call *b)
+{
+	node_run(n);
+	assert_int_equal(a->is_done, b->is_done);
+	node_wait(n, WAIT_MS);
+	assert_true(
+		message_equal(api_by_key(API_FETCH)->response, version, response(a), response(b)));
+	call_free(a);
+	call_free(b);
+}
+
+static void test_an_implicit_session_changes_no_response(void **state)
+{
+	struct node *n = *state;
+	size_t cached_bytes = budget_held(BUDGET_CACHES);
+	struct fetch_call f;
+	struct rng rng;
+
+	rng_init(&rng, 1);
+	list_init(&conn);
+	for (int step = 0; step < 4000; step++) {
+		int16_t version = step / 500 % 2 ? 17 : 11;
+
+		random_fetch(n, &rng, &f);
+		change_a_partition(n, &rng);
+		struct call *implicit = sessionless(n, &conn, version, &f);
+		struct call *temporary = sessionless(n, NULL, version, &f);
+
+		node_run(n);
+		if (step % 100 == 50)
+			disconnect(n);
+		change_a_partition(n, &rng);
+		expect_equal(n, version, implicit, temporary);
+	}
+	world_remove_topic(&n->world, ORDERS);
+	node_apply(n);
+	expect_equal(n, 17, sessionless(n, &conn, 17, &f), sessionless(n, NULL, 17, &f));
+	disconnect(n);
+	assert_int_equal(budget_held(BUDGET_CACHES), cached_bytes);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -233,6 +413,9 @@ int main(void)
 		TEST(test_the_wait_ends_on_time_without_a_near_partition),
 		TEST(test_uncommitted_records_wake_no_consumer),
 		TEST(test_no_record_is_missed_in_any_order_of_tasks),
+		TEST(test_a_sessionless_fetch_wakes_only_shards_with_records),
+		TEST(test_no_implicit_session_without_memory),
+		TEST(test_an_implicit_session_changes_no_response),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
