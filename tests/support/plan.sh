@@ -201,7 +201,7 @@ clients_lane()
 # kavka compared and combined with Apache Kafka's broker and tools.
 apache_lane()
 {
-	local apache_tools apache_broker directories=() releases=()
+	local apache_tools apache_broker directories=() releases=() short=()
 
 	# Files where the broker determines the output; Java's clients are in the interop suite.
 	apache_tools=(tests/cli/{api-versions,delete-records,offsets}.bats)
@@ -218,7 +218,7 @@ apache_lane()
 		)
 	else
 		apache_broker=(tests/cli/{consumer,groups,producer,topics,views}.bats)
-		directories=(kavka-first groups) releases=(2.1)
+		directories=(kavka-first groups) releases=(2.1) short=(--short)
 	fi
 	isolated "answers, kavka and Apache" 400 tests/interop/answers/run
 	! is_full || isolated "answers against a model, Apache broker" 300 \
@@ -257,10 +257,9 @@ apache_lane()
 		tests/interop/command-lines/run "$(pick --lines=5 --full)"
 	isolated "regular expressions, kavka and RE2J" 300 tests/interop/re2/run
 	isolated "last release, core commands" 900 tests/released/run --core
-	is_full || return
-	isolated "last release, both binaries" 900 tests/released/compare
+	isolated "last release, both binaries" 900 tests/released/compare "${short[@]}"
 	isolated "last release, resumed jobs" 300 bats tests/released/jobs.bats
-	isolated "last release, other tests" 900 tests/released/run --rest
+	! is_full || isolated "last release, other tests" 900 tests/released/run --rest
 }
 
 idle_lane()
