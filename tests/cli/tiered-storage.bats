@@ -188,7 +188,8 @@ has_no_objects()
 	create
 	put_remote 1 5
 	put_remote 6 10
-	put_remote 11 15
+	put_remote 11 14
+	put_remote 15 15 # alone, since kcat may split records among batches
 	rm "$(objects .log | head -n 1)"
 	printf X | dd of="$(objects .log | tail -n 1)" bs=1 seek=65 conv=notrunc status=none
 	"$KAVKA_BIN" consume "$T" -b "$BROKER" --partition 0 --offset 0 -q >consumed 2>&1 3>&- &
