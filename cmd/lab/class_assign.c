@@ -235,7 +235,8 @@ static int assign_check_name(const struct lab *lab, const char *name, struct err
 			       "invalid lesson name '%s': rename the file to at most %d ASCII "
 			       "letters, digits and hyphens, such as homework-1.txt",
 			       name, ASSIGNMENT_NAME_LEN_MAX);
-	if (lesson_is_built_in(lab->arena, name) && !class_assigned_text(lab, name))
+	/* A new built-in lesson needs an underscore in its name, so that it takes no valid one. */
+	if (lesson_is_built_in(lab->arena, name))
 		return err_set(err, E_USAGE, "%s is the name of a built-in lesson: rename the file",
 			       name);
 	return 0;

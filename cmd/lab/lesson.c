@@ -95,8 +95,7 @@ int lesson_read_all(struct lesson **out, unsigned *count, const struct lab *lab,
 			++*count;
 	}
 	for (const struct embedded_file *f = lesson_files; f->path && rc == 0; f++)
-		if (!class_assigned_text(lab, brought_name(lab->arena, f)))
-			rc = brought_read(&(*out)[(*count)++], lab->arena, f, lab->student, err);
+		rc = brought_read(&(*out)[(*count)++], lab->arena, f, lab->student, err);
 	return rc;
 }
 
@@ -197,12 +196,6 @@ int lesson_read(struct lesson *out, const struct lab *lab, const char *word, con
 	char *end;
 
 	near_init(&near, word);
-	/* These come first: a later release may add a built-in lesson of the same name. */
-	for (unsigned i = 0; i < assigned.count; i++) {
-		near_offer(&near, assigned.items[i]);
-		if (strcmp(assigned.items[i], word) == 0)
-			return assigned_read(out, lab, word, student, err);
-	}
 	number = strtol(word, &end, 10);
 	for (const struct embedded_file *f = lesson_files; f->path; f++) {
 		const char *name = brought_name(a, f);
@@ -210,6 +203,11 @@ int lesson_read(struct lesson *out, const struct lab *lab, const char *word, con
 		near_offer(&near, name);
 		if (strcmp(name, word) == 0 || (!*end && strtol(f->path, NULL, 10) == number))
 			return brought_read(out, a, f, student, err);
+	}
+	for (unsigned i = 0; i < assigned.count; i++) {
+		near_offer(&near, assigned.items[i]);
+		if (strcmp(assigned.items[i], word) == 0)
+			return assigned_read(out, lab, word, student, err);
 	}
 	if (strpbrk(word, "./") || access(word, F_OK) == 0)
 		return file_read(out, a, word, student, err);
@@ -273,7 +271,7 @@ int lesson_note_step(const struct lab *lab, const struct lesson *lesson, unsigne
 static bool needs_assignments(const struct lab *lab, const char *word, bool accepts_copy)
 {
 	if (strpbrk(word, "./") || !word[strspn(word, "0123456789")] ||
-	    (lesson_is_built_in(lab->arena, word) && !class_assigned_text(lab, word)))
+	    lesson_is_built_in(lab->arena, word))
 		return false;
 	return !accepts_copy || !class_assigned_text(lab, word);
 }

@@ -93,7 +93,7 @@ bool lesson_progress_note(struct props *progress, const struct lesson *lesson, u
 
 bool lesson_progress_is_lesson(const char *key)
 {
-	size_t len = strspn(key, LESSON_NAME_CHARS ".");
+	size_t len = strspn(key, LESSON_NAME_CHARS "._");
 
 	return len > 0 && len <= NAME_MAX && !key[len];
 }

@@ -237,13 +237,15 @@ ben,"Ben","1002",0,2'
 	[ "$(as ann lab grade hw --output csv)" = "$(kavka lab grade hw ann --final --output csv)" ]
 }
 
-@test "grades: an assignment keeps its name when a release adds such a built-in lesson" {
+@test "grades: a new built-in lesson takes no name from assignments" {
 	class_of ann
-	ham_steps t | assign hw
-	sed -i s/^hw/ask-doctor/ state/kavka/labs/lab/assignments.properties
-	ham_steps t | assign ask-doctor
+	ham_steps t | assign ask_doctor
 	kavka producer ann.t --value ham
 	sheet_is ann=2 ask-doctor
+	joins ann
+	as ann lab lesson ask_doctor --run "$(as ann lab lesson ask_doctor --step 1 --json | jq -r .command)"
+	as ann lab lesson ask_doctor --step 1 --check
+	kavka lab students | grep -i ask_doctor
 }
 
 @test "grades: no built-in lesson takes over the grades of a teacher's lesson on its subject" {
@@ -255,7 +257,7 @@ ben,"Ben","1002",0,2'
 	# The page has a column for each listed lesson with grades.
 	kavka lab lesson --list --json | jq -se 'all(.hasGrades | not)'
 	kavka topics create ann.audit --config retention.ms=3600000 --wait
-	sheet_is ann=1 ask-doctor
+	sheet_is ann=1 ask_doctor
 	[ "$(kavka lab grade --output gradebook | sed 1d)" = 'ann,"ann",1,2' ]
 }
 

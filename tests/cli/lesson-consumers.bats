@@ -34,6 +34,6 @@ setup_file()
 	take auto-commit
 }
 
-@test "lesson ask-doctor" {
-	take ask-doctor
+@test "lesson ask_doctor" {
+	take ask_doctor
 }

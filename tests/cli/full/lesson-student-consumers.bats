@@ -33,6 +33,6 @@ setup_file()
 	take auto-commit
 }
 
-@test "student's lesson ask-doctor" {
-	take ask-doctor
+@test "student's lesson ask_doctor" {
+	take ask_doctor
 }
