@@ -24,7 +24,8 @@ int class_connect_as(struct connection *out, const struct lab *lab, enum client_
 	struct client_config *config = connect_config(&cluster, role, err);
 
 	*out = (struct connection){0};
-	return config ? connect_open(out, config, NULL, err) : err->code;
+	/* With an admin client's default id, brokers would log each commit as an offset reset. */
+	return config ? connect_open(out, config, "kavka-lab", err) : err->code;
 }
 
 int class_connect(struct connection *out, const struct lab *lab, int64_t timeout_ms,

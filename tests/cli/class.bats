@@ -124,6 +124,9 @@ denied()
 	out_has "ann        Ann            1/4      5/5"
 	out_has "zoedvorak  Zoë Dvořák       -      5/5"
 	lists '\b(ann|zoedvorak)\b' ann as teacher lab students ann
+	# Reporting progress is no administrative change.
+	run -0 grep -rhI reset-offsets "$BATS_FILE_TMPDIR/teacher/state"
+	run -1 grep -vF .post <<<"$output"
 }
 
 @test "class: a student can neither see nor disturb what is another's" {
