@@ -303,6 +303,19 @@ static size_t sessions_bytes_max(const struct request *r)
 	return r->memory_max ? r->memory_max / r->shard->broker->shard_count : SIZE_MAX;
 }
 
+/* No slot or timeout limits an implicit session. So it has only partitions that exist and that the
+ * client may read, and only while the caches, to which they are charged, have room. */
+static bool session_may_be_implicit(struct fetch_session *s)
+{
+	struct fetch_partition *p;
+
+	LIST_FOREACH (&s->all, p, struct fetch_partition, link)
+		if (p->refusal != KERR_NONE ||
+		    !image_partition(image_topic_by_id(s->shard->image, p->topic_id), p->index))
+			return false;
+	return s->partitions.count > 0 && budget_try_cache(0);
+}
+
 /* The session of a full Fetch: a new one, or the connection's implicit one. */
 static struct fetch_session *fetch_open_session(struct fetch *f, int64_t now_ms)
 {
@@ -331,9 +344,8 @@ static struct fetch_session *fetch_open_session(struct fetch *f, int64_t now_ms)
 			fetch_sessions_keep(sessions, s, now_ms);
 		return s;
 	}
-	/* A connection that reads only one shard moves there, which an implicit session would
-	 * prevent. The session's partitions are already charged to the caches. */
-	is_implicit = is_implicit && !r->home && s->partitions.count > 0 && budget_try_cache(0);
+	/* A connection that reads only one shard moves there, which a session would prevent. */
+	is_implicit = is_implicit && !r->home && session_may_be_implicit(s);
 	if (is_implicit && !s->is_kept)
 		fetch_sessions_keep_implicit(sessions, s, r);
 	else if (!is_implicit && s->is_kept)

@@ -248,7 +248,7 @@ static void disconnect(struct node *n)
 	node_run(n);
 }
 
-static void expect_timeout(struct node *n, struct call *c)
+static void expect_response(struct node *n, struct call *c)
 {
 	node_wait(n, WAIT_MS);
 	assert_true(c->is_done);
@@ -265,7 +265,7 @@ static void test_a_sessionless_fetch_wakes_only_shards_with_records(void **state
 	fetch_init(&f, WAIT_MS, 1);
 	for (int32_t i = 0; i < PARTITIONS; i++)
 		fetch_add(&f, i, 0);
-	expect_timeout(n, sessionless(n, &conn, 17, &f));
+	expect_response(n, sessionless(n, &conn, 17, &f));
 	struct call *c = sessionless(n, &conn, 17, &f);
 
 	assert_true(home_runs_alone(n));
@@ -277,11 +277,11 @@ static void test_a_sessionless_fetch_wakes_only_shards_with_records(void **state
 
 	/* With one shard left, the connection is free to move there. */
 	f.topic.partitions_count = 1;
-	expect_timeout(n, sessionless(n, &conn, 17, &f));
+	expect_response(n, sessionless(n, &conn, 17, &f));
 	assert_true(list_empty(&conn));
 }
 
-static void test_no_implicit_session_without_memory(void **state)
+static void test_implicit_sessions_are_bounded(void **state)
 {
 	struct node *n = *state;
 	struct fetch_call f;
@@ -291,8 +291,14 @@ static void test_no_implicit_session_without_memory(void **state)
 	fetch_add(&f, NEAR, 0);
 	fetch_add(&f, FAR, 0);
 	budget_init(&(struct budget_options){.bytes = 1});
-	expect_timeout(n, sessionless(n, &conn, 17, &f));
+	expect_response(n, sessionless(n, &conn, 17, &f));
 	budget_init(&(struct budget_options){0});
+	assert_true(list_empty(&conn));
+
+	expect_response(n, sessionless(n, &conn, 17, &f));
+	assert_false(list_empty(&conn));
+	fetch_add(&f, PARTITIONS, 0); /* it does not exist */
+	expect_response(n, sessionless(n, &conn, 17, &f));
 	assert_true(list_empty(&conn));
 }
 
@@ -414,7 +420,7 @@ int main(void)
 		TEST(test_uncommitted_records_wake_no_consumer),
 		TEST(test_no_record_is_missed_in_any_order_of_tasks),
 		TEST(test_a_sessionless_fetch_wakes_only_shards_with_records),
-		TEST(test_no_implicit_session_without_memory),
+		TEST(test_implicit_sessions_are_bounded),
 		TEST(test_an_implicit_session_changes_no_response),
 	};
 
