@@ -432,7 +432,7 @@ static void client_sweep(struct timer *t)
 		for (int i = 0; i < LANE_COUNT; i++)
 			if (n->peers[i])
 				peer_close_idle(n->peers[i], idle_ms);
-	if (c->meta.is_known && now - c->meta.updated_ms >= max_age)
+	if (c->meta.is_known && now - c->meta.refreshed_ms >= max_age)
 		client_refresh(c);
 	client_timer_start(c, t, CLIENT_SWEEP_MS);
 }

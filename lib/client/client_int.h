@@ -88,6 +88,7 @@ struct meta {
 	uint64_t answered;		/* number of the last successful one that omits no topic */
 	bool omits_topics;		/* the request under way does not name them all */
 	int64_t updated_ms;
+	int64_t refreshed_ms; /* by the first response, or the last one with all wanted topics */
 	int32_t lost_id;                /* the broker whose connection broke last */
 	unsigned lost_count;            /* answers since then by which it still leads */
 	uint64_t version;		/* counts updates */

@@ -447,8 +447,10 @@ static void meta_done(struct call *call)
 		meta_failed(c, &err);
 		return;
 	}
-	if (!m->omits_topics)
+	if (!m->omits_topics) {
 		m->answered = m->begun_count;
+		m->refreshed_ms = client_now(c);
+	}
 	meta_apply(c, r);
 	call_fini(call);
 	meta_announce(c);
@@ -606,6 +608,8 @@ static void meta_apply(struct client *c, const struct metadata_response *r)
 	bool is_missing = false;
 	int64_t began = client_now(c);
 
+	if (!m->is_known)
+		m->refreshed_ms = began;
 	m->updated_ms = began;
 	m->is_known = true;
 	m->fail_count = 0;
