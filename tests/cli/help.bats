@@ -77,6 +77,7 @@ best()
 		mutual tls|kavka broker server.properties
 		auto.create.topics.enable|kavka broker server.properties
 		too many open files|ulimit -n
+		broker won’t start|kavka broker --check
 		broker won't start|kavka broker --check
 		start a broker|broker:
 		migrate from zookeeper|kavka migrate

@@ -211,7 +211,8 @@ static char *word_next(struct arena *a, const char **text)
 	*text += len > 0 ? len : 1;
 	if (len < 2 || isdigit((unsigned char)*start))
 		return NULL;
-	if (text_starts_with(start + len - 1, "n't"))
+	if (text_starts_with(start + len - 1, "n't") ||
+	    text_starts_with(start + len - 1, "n\u2019t"))
 		return arena_strdup(a, "not");
 	word = arena_strndup(a, start, len);
 	for (size_t i = 0; i < len; i++)
