@@ -8,8 +8,8 @@
  *
  * Waking a thread costs more than a read. So a consumer's part that would only wait is not called,
  * but put on standby: its owner starts the call when a partition changes, and otherwise never hears
- * of this Fetch. One part is always called, and keeps the time for all. For a consumer that opens no
- * session, such as librdkafka, the connection keeps an implicit one to the same end.
+ * of this Fetch. One part is always called, and keeps the time for all. For a consumer that opens
+ * no session, such as librdkafka, the connection keeps an implicit one to the same end.
  *
  * A request whose session belongs to another shard is forwarded there. If the session is not known
  * (any more), the client is told so and opens a new one. A second request of a session waits until
