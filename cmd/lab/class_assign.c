@@ -214,7 +214,8 @@ static int topic_write(const struct lab *lab, const char *name, const char *text
 /* ---- assign -----------------------------------------------------------------------------------
  */
 
-const char *class_assigned_name(struct arena *a, const char *path)
+/* The file's name, without directory and extension. */
+static const char *assign_name(struct arena *a, const char *path)
 {
 	const char *slash = strrchr(path, '/');
 	char *name = arena_strdup(a, slash ? slash + 1 : path);
@@ -226,6 +227,11 @@ const char *class_assigned_name(struct arena *a, const char *path)
 		if (strchr(" _.", *at))
 			*at = '-';
 	return name;
+}
+
+const char *class_graded_name(struct arena *a, const char *lesson)
+{
+	return lesson_is_built_in(a, lesson) ? lesson : assign_name(a, lesson);
 }
 
 static int assign_check_name(const struct lab *lab, const char *name, struct err *err)
@@ -358,7 +364,7 @@ static int assign_publish(struct run *run, const struct lab *lab, const char *pa
 			  const struct class_roster *roster, bool is_dry_run, struct err *err)
 {
 	const char *student = roster->students[0].user;
-	const char *name = class_assigned_name(lab->arena, path), *text;
+	const char *name = assign_name(lab->arena, path), *text;
 	struct lesson lesson;
 	struct err why = {0};
 	bool is_update;

@@ -20,7 +20,7 @@ int finals_open(struct finals *f, const struct lab *lab, const char *lesson, str
 		.lab = lab,
 		.lesson = lesson,
 		.path = arena_printf(lab->arena, "%s/" CLASS_FINAL_DIR "/%s" CLASS_FINAL_SUFFIX,
-				     lab->dir, class_assigned_name(lab->arena, lesson)),
+				     lab->dir, class_graded_name(lab->arena, lesson)),
 	};
 	if (access(f->path, R_OK) < 0) {
 		if (errno != ENOENT)

@@ -233,8 +233,8 @@ void class_limits_warn(const struct run *run, const struct lab *lab);
 
 /* ---- class_assign.c ---- */
 
-/* The name under which a file is assigned: its own, without directory and extension. */
-const char *class_assigned_name(struct arena *a, const char *path);
+/* The name under which a lesson's grades are stored. A file has the one that `assign` gives it. */
+const char *class_graded_name(struct arena *a, const char *lesson);
 /* Replaces the local copy of the assigned lessons with those in the cluster. */
 MUST_USE int class_assigned_fetch(const struct lab *lab, int64_t timeout_ms, struct err *err);
 /* From the local copy: the names in order, and the text of a lesson (NULL: it is not assigned). */

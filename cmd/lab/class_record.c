@@ -94,7 +94,7 @@ const char *class_record_name(struct arena *a, const struct lesson *lesson, unsi
 
 	for (unsigned i = 0; i < step; i++)
 		number += record_checksum(a, lesson, i) == checksum;
-	return arena_printf(a, "%s.%08x-%u" PASS_SUFFIX, class_assigned_name(a, lesson->name),
+	return arena_printf(a, "%s.%08x-%u" PASS_SUFFIX, class_graded_name(a, lesson->name),
 			    checksum, number);
 }
 
@@ -148,7 +148,7 @@ int class_record_write(const struct lab *view, const char *name, const char **pa
 
 static const char *record_lesson_file(struct arena *a, const char *name)
 {
-	return arena_printf(a, LESSONS_DIR "/%s", class_assigned_name(a, name));
+	return arena_printf(a, LESSONS_DIR "/%s", class_graded_name(a, name));
 }
 
 const char *class_record_lesson_path(const struct lab *lab, const char *name)

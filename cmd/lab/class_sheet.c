@@ -116,7 +116,7 @@ static int sheet_open_lesson(const struct sheet *s, const char *name, struct rub
 					s->args->step, &why);
 	rubric->is_dry_run = s->args->dry_run;
 	rc = finals_open(finals, lab,
-			 rubric->lesson ? rubric->lesson : class_assigned_name(lab->arena, name),
+			 rubric->lesson ? rubric->lesson : class_graded_name(lab->arena, name),
 			 err);
 	if (rc < 0 || rubric_rc == 0 || s->basis == BASIS_RECORDED)
 		return rc;
@@ -149,7 +149,7 @@ static int sheet_check_late(const struct sheet *s, const struct rubric *rubric, 
 /* Releases up to 0.7.0 kept no copy of a lesson, so the passes of all its versions count. */
 static int grade_count_passes(struct grade *grade, const struct lab *lab, struct err *err)
 {
-	const char *name = class_assigned_name(lab->arena, grade->lesson);
+	const char *name = class_graded_name(lab->arena, grade->lesson);
 	struct class_lessons lessons = {0};
 	int rc = class_record_list_passes(lab, grade->student->user, &lessons, err);
 

@@ -239,11 +239,13 @@ ben,"Ben","1002",0,2'
 
 @test "grades: a new built-in lesson takes no name from assignments" {
 	class_of ann
+	kavka lab grade ask_doctor --final
 	ham_steps t | assign ask_doctor
 	kavka producer ann.t --value ham
 	sheet_is ann=2 ask-doctor
 	joins ann
-	as ann lab lesson ask_doctor --run "$(as ann lab lesson ask_doctor --step 1 --json | jq -r .command)"
+	as ann lab lesson ask_doctor --run \
+		"$(as ann lab lesson ask_doctor --step 1 --json | jq -r .command)"
 	as ann lab lesson ask_doctor --step 1 --check
 	kavka lab students | grep -i ask_doctor
 }
@@ -259,6 +261,8 @@ ben,"Ben","1002",0,2'
 	kavka topics create ann.audit --config retention.ms=3600000 --wait
 	sheet_is ann=1 ask_doctor
 	[ "$(kavka lab grade --output gradebook | sed 1d)" = 'ann,"ann",1,2' ]
+	kavka lab grade --output gradebook | grep 'ask_doctor.*4'
+	[ "$(kavka lab lesson --list --json | jq -r 'select(.hasGrades).lesson')" = ask_doctor ]
 }
 
 @test "grades: assign notes the checks whose evidence expires" {
