@@ -4,6 +4,7 @@
 #include "unit/lib/output/capture.h"
 
 #define admin_metadata fake_admin_metadata
+#define client_reuse_metadata fake_client_reuse_metadata
 #define admin_batch_init fake_admin_batch_init
 #define admin_batch_fini fake_admin_batch_fini
 #define admin_batch_offsets fake_admin_batch_offsets
@@ -23,6 +24,11 @@ int fake_admin_metadata(struct client *c UNUSED, const struct str *names UNUSED,
 
 	*out = &response;
 	return 0;
+}
+
+void fake_client_reuse_metadata(struct client *c UNUSED,
+				const struct metadata_response *response UNUSED)
+{
 }
 
 void fake_admin_batch_init(struct admin_batch *b UNUSED, struct client *c UNUSED,
