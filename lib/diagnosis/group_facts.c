@@ -10,9 +10,12 @@
 
 /* A lookup by timestamp reads from the broker's disk. The limit is for each round. */
 #define TIME_LOOKUPS_MAX 1024
+#define TREND_COMMITS_MIN 3
 #define SAMPLE_RECORDS 2000
 #define SAMPLE_BYTES (1 << 20)
 #define SAMPLE_KEYS 256
+/* Fewer do not show how a topic's load is spread. */
+#define OBSERVED_RECORDS_MIN 100
 /* An unread record is close to deletion in the last fifth of its retention. */
 #define EXPIRY_MARGIN_DIVISOR 5
 
@@ -61,11 +64,47 @@ static void read_stable_offsets(struct group_facts *g, struct inquiry *q)
 
 /* ---- Past end offsets ------------------------------------------------------------------------ */
 
+static const char producers_rate[] = "the producers' rate";
+
 struct past_end {
 	const struct group_input *input;
 	int64_t at_ms;
 	int64_t offset; /* -1: unknown */
 };
+
+/* A lookup by time reads the first segment that reaches that time, even a remote one. With
+ * ascending timestamps, any time after that of a local record is safe.
+ * Source: RemoteLogManager.findOffsetByTimestamp() */
+static void read_local_times(struct group_facts *g, struct inquiry *q)
+{
+	struct position *starts = arena_array(q->arena, g->input_count + 1, sizeof(*starts));
+	struct err err = {0};
+
+	for (size_t i = 0; i < g->input_count; i++) {
+		g->inputs[i].local_since_ms = INT64_MAX;
+		starts[i] = (struct position){.topic = g->inputs[i].topic,
+					      .partition = g->inputs[i].partition};
+	}
+	if (inquiry_local_starts(q, starts, g->input_count, &err) < 0) {
+		inquiry_failed(q, producers_rate, &err, "Describe on the group's topics");
+		return;
+	}
+	for (size_t i = 0; i < g->input_count; i++) {
+		struct group_input *in = &g->inputs[i];
+
+		if (starts[i].error)
+			continue;
+		if (starts[i].offset <= in->at.start)
+			in->local_since_ms = 0;
+		else if (in->age_ms > 0 && in->unread->first_offset >= starts[i].offset)
+			in->local_since_ms = in->unread->timestamp + 1;
+	}
+}
+
+static bool past_end_is_local(const struct past_end *e)
+{
+	return MAX(e->at_ms, (int64_t)0) >= e->input->local_since_ms;
+}
 
 /* Infers them from the records' timestamps. Backdated records count as having arrived early, which
  * understates the producers' rate, and so raises no alarm. */
@@ -76,13 +115,15 @@ static bool past_ends_read(const struct group_facts *g, struct inquiry *q, struc
 	int64_t *timestamps = arena_array(q->arena, count + 1, sizeof(*timestamps));
 	struct err err = {0};
 
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
+		assert(past_end_is_local(&ends[i]));
 		found[i] = (struct position){.topic = ends[i].input->topic,
 					     .partition = ends[i].input->partition,
 					     .offset = MAX(ends[i].at_ms, (int64_t)0),
 					     .leader_epoch = -1};
+	}
 	if (admin_batch_offsets(&q->reader.batch, found, count, false, timestamps, &err) < 0) {
-		inquiry_failed(q, "the producers' rate", &err, "Describe on the group's topics");
+		inquiry_failed(q, producers_rate, &err, "Describe on the group's topics");
 		return false;
 	}
 	for (size_t i = 0; i < count; i++) {
@@ -96,10 +137,16 @@ static bool past_ends_read(const struct group_facts *g, struct inquiry *q, struc
 	return true;
 }
 
+static void suggest_observing(const struct group_facts *g, struct inquiry *q)
+{
+	if (g->first_look_ms == g->timeline.to_ms)
+		inquiry_gap(q, "the rates of all partitions", "needs --observe 60s");
+}
+
 /* A member that was up to date at its last commit is not falling behind. */
 static bool assignee_may_fall_behind(const struct group_facts *g, const struct assignee *a)
 {
-	if (a->checkpoint_count < 3 || a->lag == 0)
+	if (a->checkpoint_count < TREND_COMMITS_MIN || a->lag == 0)
 		return false;
 	return a->largest->age_ms == 0 ||
 	       g->timeline.to_ms - a->oldest->age_ms <= a->checkpoints_ms[0];
@@ -120,11 +167,10 @@ static bool read_checkpoint(struct group_facts *g, struct inquiry *q, size_t ind
 
 			if (offset_series_at(&end.input->past->ends, end.at_ms) >= 0)
 				continue;
-			if (count < TIME_LOOKUPS_MAX)
+			if (count < TIME_LOOKUPS_MAX && past_end_is_local(&end))
 				ends[count++] = end;
-			else if (index == 0)
-				inquiry_gap(q, "the rates of all partitions",
-					    "needs --observe 60s");
+			else if (index < TREND_COMMITS_MIN)
+				suggest_observing(g, q);
 		}
 	}
 	if (count > 0 && !past_ends_read(g, q, ends, count))
@@ -155,6 +201,9 @@ static size_t topic_ends_read(const struct group_facts *g, struct inquiry *q,
 	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++)
 		if (str_eq(in->topic, like->topic))
 			ends[count++] = (struct past_end){.input = in, .at_ms = at_ms};
+	for (size_t i = 0; i < count; i++)
+		if (!past_end_is_local(&ends[i]))
+			return 0;
 	if (count > TIME_LOOKUPS_MAX || !past_ends_read(g, q, ends, count))
 		return 0;
 	for (size_t i = 0; i < count; i++)
@@ -184,6 +233,34 @@ static void sample_visit(struct peek_target *t, const struct batch *b, const str
 		frequent_keys_add(&counts->keys, r->key, t->partition, r->size_bytes);
 }
 
+/* If that time cannot be looked up, it counts what has arrived since the first look. */
+static void read_arrivals(struct group_facts *g, struct inquiry *q, int64_t since_ms)
+{
+	struct lag_sample *s = &g->sample;
+	struct past_end *ends;
+	bool has_ends = topic_ends_read(g, q, s->input, since_ms, &ends) > 0;
+	size_t count = 0;
+
+	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++) {
+		if (!str_eq(in->topic, s->input->topic))
+			continue;
+
+		int64_t old_end = has_ends ? ends[count].offset
+					   : offset_series_at(&in->past->ends, g->first_look_ms);
+
+		if (old_end < 0 || in->at.end < old_end)
+			return;
+		count++;
+		s->topic_arrived_count += in->at.end - old_end;
+		if (in == s->input)
+			s->arrived_count = in->at.end - old_end;
+	}
+	if (has_ends || s->topic_arrived_count >= OBSERVED_RECORDS_MIN)
+		s->partition_count = count;
+	else if (count > 1 && s->input->assignee->member)
+		suggest_observing(g, q);
+}
+
 static void read_sample(struct group_facts *g, struct inquiry *q, const struct group_input *in)
 {
 	struct lag_sample *s = &g->sample;
@@ -208,17 +285,11 @@ static void read_sample(struct group_facts *g, struct inquiry *q, const struct g
 	}
 	if (s->input && frequent_keys_sort(&counts.keys) > 0) {
 		const struct frequent_key *top = counts.keys.keys[0];
-		struct past_end *ends;
 
 		s->top_key = str_dup(q->arena,
 				     (struct str){top->prefix, MIN(top->len, sizeof(top->prefix))});
 		s->top_key_count = top->count;
-		s->partition_count = topic_ends_read(g, q, in, target.timestamp, &ends);
-		for (const struct past_end *e = ends; e < ends + s->partition_count; e++) {
-			s->topic_arrived_count += e->input->at.end - e->offset;
-			if (e->input == in)
-				s->arrived_count = in->at.end - e->offset;
-		}
+		read_arrivals(g, q, target.timestamp);
 	}
 	frequent_keys_fini(&counts.keys);
 }
@@ -337,6 +408,7 @@ static void read_due(struct group_facts *g, struct inquiry *q)
 	size_t count = topic_ends_read(g, q, e->input,
 				       g->timeline.to_ms + e->due_ms - e->retention_ms, &ends);
 
+	e->due_count = count > 0 ? 0 : -1;
 	for (size_t i = 0; i < count; i++) {
 		const struct group_input *in = ends[i].input;
 
@@ -385,6 +457,8 @@ void group_facts_complete(struct group_facts *g, struct inquiry *q)
 	read_blocker(g, q);
 	if (g->view.member_count == 0 && g->view.offset_count > 0 && g->view.type != GROUP_SHARE)
 		read_offsets_retention(g, q);
+	if (g->input_count > 0)
+		read_local_times(g, q);
 	read_trends(g, q);
 	inquiry_end(q);
 

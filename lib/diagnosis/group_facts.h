@@ -35,6 +35,8 @@ struct group_input {
 	/* Of that record. 0 if it is unknown, or if the consumer may have started after it, because
 	 * there is neither a commit nor a transaction in the way. */
 	int64_t age_ms;
+	/* A lookup of an earlier time might read remote storage. 0: the whole log is local. */
+	int64_t local_since_ms;
 };
 
 /* From one commit to a later one. */
@@ -75,7 +77,7 @@ struct lag_sample {
 	int64_t first_batch_bytes;
 	struct str top_key;
 	int64_t top_key_count;
-	/* Records since the first of them, in the input and in its whole topic. */
+	/* Records since the first of them, or else the first look: in the input and its topic. */
 	int64_t arrived_count, topic_arrived_count;
 	size_t partition_count;  /* of the topic; 0: those counts are unknown */
 	int64_t retention_bytes; /* not positive: none */
@@ -93,13 +95,14 @@ struct unread_expiry {
 	const struct group_input *input; /* NULL: none is close */
 	int64_t retention_ms;
 	/* So many unread records of its topic and assignee pass the retention within that time. */
-	int64_t due_count, due_ms;
+	int64_t due_count, due_ms; /* the count is -1 if it is unknown */
 };
 
 struct group_facts {
 	struct timeline timeline; /* its `to_ms` is the time of the last look */
 	enum { HISTORY_NONE, HISTORY_DENIED, HISTORY_PARTIAL, HISTORY_WHOLE } history;
 	int64_t clock_skew_ms; /* set by the caller: how far the cluster is ahead of this host */
+	int64_t first_look_ms;
 
 	/* The last look. */
 	struct group_view view;

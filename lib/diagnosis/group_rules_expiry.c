@@ -21,7 +21,7 @@ static void judge_retention_ms(const struct facts *facts, struct finding *f)
 	const struct group_input *in = e->input;
 	int64_t left_ms = e->retention_ms - in->age_ms;
 	bool has_stopped = assignee_has_stopped(g, in->assignee);
-	double rate = has_stopped ? 0 : assignee_read_rate(in->assignee);
+	double rate = has_stopped || e->due_count < 0 ? 0 : assignee_read_rate(in->assignee);
 	int64_t readable_count = (int64_t)(rate * (double)e->due_ms / 1000);
 	const char *when = "at any time", *pace = "";
 

@@ -193,5 +193,7 @@ bool group_look(struct group_facts *g, struct inquiry *q, struct arena *arena)
 		g->history = HISTORY_NONE;
 	}
 	timeline_observe(&g->timeline, &g->view, clock_wall_ms() + g->clock_skew_ms);
+	if (g->first_look_ms == 0)
+		g->first_look_ms = g->timeline.to_ms;
 	return look_at_inputs(g, q, arena, &g->lag_error) == 0;
 }

@@ -98,27 +98,43 @@ int64_t inquiry_config_int(struct inquiry *q, const struct describe_configs_resp
 
 /* ---- Records --------------------------------------------------------------------------------- */
 
+int inquiry_local_starts(struct inquiry *q, struct position *starts, size_t count, struct err *err)
+{
+	for (size_t i = 0; i < count; i++) {
+		starts[i].offset = OFFSET_EARLIEST_LOCAL;
+		starts[i].leader_epoch = -1;
+	}
+
+	int rc = admin_batch_offsets(&q->reader.batch, starts, count, false, NULL, err);
+
+	if (rc < 0 && fact_status_of(err) != FACT_UNSUPPORTED)
+		return rc;
+	/* A broker without this lookup has no tiered storage (KIP-405). */
+	for (size_t i = 0; i < count; i++) {
+		if (rc < 0 || starts[i].error == KERR_UNSUPPORTED_VERSION) {
+			starts[i].offset = 0;
+			starts[i].error = KERR_NONE;
+		}
+	}
+	return 0;
+}
+
 static int inquiry_skip_remote(struct inquiry *q, struct peek *peek, struct err *err)
 {
 	struct position *starts = arena_array(q->arena, peek->count, sizeof(*starts));
 
 	for (size_t i = 0; i < peek->count; i++)
 		starts[i] = (struct position){.topic = peek->targets[i].topic,
-					      .partition = peek->targets[i].partition,
-					      .offset = OFFSET_EARLIEST_LOCAL,
-					      .leader_epoch = -1};
+					      .partition = peek->targets[i].partition};
 
-	int rc = admin_batch_offsets(&q->reader.batch, starts, peek->count, false, NULL, err);
+	int rc = inquiry_local_starts(q, starts, peek->count, err);
 
-	/* A broker without this lookup has no tiered storage (KIP-405). */
-	if (rc < 0)
-		return fact_status_of(err) == FACT_UNSUPPORTED ? 0 : rc;
-	for (size_t i = 0; i < peek->count; i++) {
-		if (starts[i].error && starts[i].error != KERR_UNSUPPORTED_VERSION)
+	for (size_t i = 0; rc == 0 && i < peek->count; i++) {
+		if (starts[i].error)
 			return admin_error(err, starts[i].error, STR_NULL, "listing offsets");
 		peek->targets[i].offset = MAX(peek->targets[i].offset, starts[i].offset);
 	}
-	return 0;
+	return rc;
 }
 
 bool inquiry_peek(struct inquiry *q, struct peek *peek, const char *what)

@@ -59,6 +59,9 @@ const char *inquiry_config(struct inquiry *q, const struct describe_configs_resp
 int64_t inquiry_config_int(struct inquiry *q, const struct describe_configs_response_result *r,
 			   const char *key);
 
+/* Sets each `offset` to the first that needs no remote storage, or sets its `error`. */
+MUST_USE int inquiry_local_starts(struct inquiry *q, struct position *starts, size_t count,
+				  struct err *err);
 /* peek_run() with one fetch of at most `window_bytes` for each target. The caller sets that, the
  * targets, `mode`, `record_count` and `visit`. A target's `offset` is first raised to the start of
  * the local log. Targets beyond the budget are not fetched, so put the most important first.

@@ -513,6 +513,22 @@ has_no_objects()
 	out_has "does not read remote storage"
 }
 
+@test "tiered storage: doctor looks up no time that a remote segment may hold" {
+	create retention.ms=3600000
+	put_remote 1 50
+	alter local.retention.ms=-2
+	wait_for 60 has_config local.retention.ms=-2
+	k topics alter "$T" --partitions 2 --wait
+	k groups reset "$T" -t "$T" --to-latest --execute
+	objects .log | xargs rm
+	# The sample and the retention both compare this record's time with partition 0.
+	printf '{"partition":1,"key":"k","value":"local","timestamp":%s000}\n' \
+		$((EPOCHSECONDS - 3000)) | k producer "$T" --input json
+	run k doctor -g "$T" --timeout 20000
+	out_has "retention may delete unread records of $T-1"
+	run ! grep "$T-0: cannot read remote records" "$BATS_FILE_TMPDIR/broker/log"
+}
+
 @test "tiered storage: a broker whose directory is not mounted uploads and deletes nothing" {
 	create local.retention.ms=-2 segment.bytes=1048576
 	seq -f '%01000.0f' 1 1500 >records

@@ -3,6 +3,7 @@
 import time
 
 from confluent_kafka import Consumer, TopicPartition
+from harness import wait_for
 from stage import DAY_MS, HOUR_MS, MINUTE_MS, ago
 from table import OF_GROUP, OF_TOPIC, TOPIC, healthy, incident
 
@@ -82,6 +83,38 @@ def group_slow_consumer(s):
 @incident(OF_GROUP, "hot-key", "merchant-7", also=("slow-consumers",))
 def group_hot_key(s):
     s.create(2)
+    s.member("worker-a", work_ms=100)
+    s.member("worker-b", work_ms=100)
+    s.await_members(2)
+    s.feed(25, key=mostly_one_key)
+
+
+def create_tiered(s, partitions):
+    """Each partition begins with records that are only in remote storage."""
+    def is_offloaded():
+        starts = s.kavka("offsets", TOPIC, "--time", "earliest-local").split()
+        return not any(start.endswith(":0") for start in starts)
+
+    s.start(kavka_remote_storage_url=s.directory / "store", log_retention_check_interval_ms=100,
+            remote_log_manager_task_interval_ms=100,
+            rlmm_config_remote_log_metadata_topic_num_partitions=1)
+    s.create(partitions, remote_storage_enable="true", local_retention_ms=HOUR_MS)
+    s.write(partitions, timestamp=ago(2 * HOUR_MS))
+    wait_for("the uploads", is_offloaded, interval_s=0.5)
+
+
+@incident(OF_GROUP, "slow-consumers", "worker-a", is_kavka_only=True)
+def tiered_slow_consumer(s):
+    create_tiered(s, 1)
+    s.member("worker-a", work_ms=100)
+    s.await_members(1)
+    s.feed(25)
+
+
+@incident((*OF_GROUP, "--observe", "10s"), "hot-key", "merchant-7", also=("slow-consumers",),
+          is_kavka_only=True)
+def tiered_hot_key(s):
+    create_tiered(s, 2)
     s.member("worker-a", work_ms=100)
     s.member("worker-b", work_ms=100)
     s.await_members(2)
