@@ -101,7 +101,7 @@ static const struct command *const acls_verbs[] = {
 	     .most_used = "principal group cluster resource-pattern-type json",
 	     .examples = EXAMPLES({"kavka acls list orders", "list the ACLs of a topic"})),
 	VERB("add", .also = "create grant", .flag = "add", .act = acls_add, .object = "topic",
-	     .words = "[topic ...]", .summary = "add ACLs",
+	     .words = "[topic ...]", .summary = "add ACLs", .is_additive = true,
 	     .options = "allow-principal deny-principal allow-host deny-host operation producer "
 			"consumer idempotent resource-pattern-type dry-run",
 	     .most_used = "allow-principal deny-principal operation producer consumer group "

@@ -27,7 +27,7 @@ static int cat_run(struct run *run, void *data);
 static const struct opt cat_opts[] = {
 	{"topic", OPT_LIST, AT(topics), .arg = "topic", .brief = 't',
 	 .help = "Print only this topic of a log directory or store; may be repeated."},
-	{"topic-id", OPT_STRING, AT(topic_id), .arg = "id",
+	{"topic-id", OPT_STRING, AT(topic_id), .arg = "id", .flags = OPT_SELECTS,
 	 .help = "In tiered storage, print only the topic with this id."},
 	{"broker-config", OPT_STRING, AT(broker_config), .arg = "file", .complete = COMPLETE_FILE,
 	 .summary = "Read the tiered storage of this broker config",

@@ -77,6 +77,7 @@ enum opt_flag {
 	OPT_NO_VERB = 32, /* used instead of a verb, so no verb's help or completion offers it */
 	/* Its letter, a flag in other tools, takes no option or attached text as a value. */
 	OPT_STRICT_BRIEF = 64,
+	OPT_SELECTS = 128, /* replaces the operands, so the help never appends it to an example */
 };
 
 struct opt {
@@ -167,6 +168,7 @@ struct command {
 	enum dialect dialect;
 	bool fails_fast;     /* Apache's tool does not wait for a broker to start */
 	bool is_own;         /* a subcommand that does not exist under Apache's name */
+	bool is_additive;    /* it removes and replaces nothing, so an example needs no --dry-run */
 	const char *summary; /* one line, lower case */
 	enum section section;
 	/* NULL: none. A verb's first one follows a usage error, so it must destroy nothing. */

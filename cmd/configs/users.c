@@ -42,7 +42,7 @@ static const struct opt users_opts[] = {
 	{"alter", OPT_VERB, .help = "Change a user's password."},
 	{"delete", OPT_VERB, .help = "Delete a user's credentials."},
 	{"user", OPT_STRING, AT(user), .arg = "name", .complete = COMPLETE_USER,
-	 .help = "The user's name."},
+	 .flags = OPT_SELECTS, .help = "The user's name."},
 	{"password-file", OPT_STRING, AT(configs.password_file), .arg = "file",
 	 .complete = COMPLETE_FILE, .flags = OPT_NEEDS_VERB,
 	 .help = "Read the password from this file's first line; - for stdin."},

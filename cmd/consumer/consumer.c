@@ -18,6 +18,7 @@ static const struct opt consumer_opts[] = {
 	 .complete = COMPLETE_TOPIC,
 	 .help = "The topic to consume from; kavka consumer takes several."},
 	{"include", OPT_STRING, AT(include), .arg = "Java regex (String)", .old = "whitelist",
+	 .flags = OPT_SELECTS,
 	 .help = "A regular expression for the topics to consume; it must match the whole name."},
 	{"partition", OPT_STRING, AT(partition), .arg = "partition", .brief = 'p',
 	 .summary = "Only these partitions, such as 0,2-4",

@@ -142,6 +142,7 @@ static const struct command *const copy_aliases[] = {&copy_mirror_maker, NULL};
 
 const struct command cmd_copy = {
 	.name = "copy",
+	.is_additive = true,
 	.aliases = copy_aliases,
 	.dialect = JOPT,
 	.summary = "copy records to another topic, exactly once",

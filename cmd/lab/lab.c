@@ -261,6 +261,7 @@ static const struct first_step lab_first_steps[] = {
 
 const struct command cmd_lab = {
 	.name = "lab",
+	.is_additive = true,
 	.summary = "run a local cluster and inject faults into it",
 	.opts = lab_opts,
 	.args_size = sizeof(struct lab_args),

@@ -81,7 +81,7 @@ static const struct opt consume_opts[] = {
 	OPTS_CLUSTER,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .flags = OPT_OWN_BRIEF,
 	 .complete = COMPLETE_TOPIC, .help = "The topic to consume from."},
-	{"include", OPT_STRING, AT(include), .arg = "regex",
+	{"include", OPT_STRING, AT(include), .arg = "regex", .flags = OPT_SELECTS,
 	 .summary = "A regular expression for the topics",
 	 .help = "A regular expression for the topics to consume; it must match the whole name."},
 	{"group", OPT_STRING, AT(group), .arg = "gid", .complete = COMPLETE_GROUP,

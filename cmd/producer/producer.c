@@ -246,6 +246,7 @@ static const struct first_step producer_first_steps[] = {
 
 const struct command cmd_producer = {
 	.name = "producer",
+	.is_additive = true,
 	.alias = "kafka-console-producer",
 	.java_class = "ConsoleProducer",
 	.aliases = producer_aliases,

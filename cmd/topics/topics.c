@@ -49,7 +49,7 @@ static const struct opt topics_opts[] = {
 	OPTS_REGISTRY,
 	{"topic", OPT_LIST, AT(topics), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
 	 .help = "The topic; a regular expression, except with --create and --analyze."},
-	{"topic-id", OPT_STRING, AT(topic_id), .arg = "topic-id",
+	{"topic-id", OPT_STRING, AT(topic_id), .arg = "topic-id", .flags = OPT_SELECTS,
 	 .help = "The id of a topic to describe."},
 	{"config", OPT_LIST, AT(configs), .arg = "name=value", .complete = COMPLETE_CONFIG,
 	 .help = "A config override for the topic; may be repeated."},
@@ -144,7 +144,7 @@ static const struct command *const topics_verbs[] = {
 			  "topics-with-overrides sizes exclude-internal json",
 	     .examples = EXAMPLES({"kavka topics describe orders", "describe one topic"})),
 	VERB("create", .also = "add new", .flag = "create", .act = topics_create, .object = "topic",
-	     .words = "topic ...", .summary = "create topics",
+	     .words = "topic ...", .summary = "create topics", .is_additive = true,
 	     .options = "partitions replication-factor config if-not-exists replica-assignment "
 			"wait dry-run",
 	     .ignores = "topic-id " PAGE_SIZE_OPT,

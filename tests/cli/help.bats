@@ -81,6 +81,8 @@ best()
 		broker won't start|kavka broker --check
 		start a broker|broker:
 		migrate from zookeeper|kavka migrate
+		acls force|acls remove --force
+		entity-default|kavka help configs
 		gitops|kavka apply
 		corrupt log|kavka repair
 		shut down a broker|kavka stop --node-id
@@ -100,6 +102,7 @@ best()
 		prune|apply cluster.yaml --prune --dry-run
 		change replication factor|reassign -t orders --replication-factor 3 --dry-run
 		list reassignments|reassign --list
+		copy a topic|copy orders clean
 		create a topic|topics create orders -p 3
 	END
 }

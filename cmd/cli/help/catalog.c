@@ -26,12 +26,6 @@
 	"api cat client-metrics console help lab metadata-shell run share-consumer streams-reset " \
 	"verify zookeeper"
 
-/* These select something in place of an example's topic or group. */
-#define SELECTING_OPTIONS \
-	"all-groups broker broker-defaults broker-logger client client-defaults client-metrics " \
-	"entity-default entity-name entity-type include ip ip-defaults topic-id user " \
-	"user-defaults"
-
 static void catalog_add(struct catalog *cat, struct catalog_entry entry)
 {
 	struct catalog_entry *copy = arena_memdup(cat->arena, &entry, sizeof(entry));
@@ -77,8 +71,7 @@ static const char *option_line(struct arena *a, const struct catalog_entry *owne
 		if (example_has_option(e->line, o->name))
 			return e->line;
 	/* The example's own arguments might conflict with this one. */
-	if (o->needs || word_in(SELECTING_OPTIONS, o->name, strlen(o->name)) ||
-	    (others && strcmp(others, " --dry-run") != 0))
+	if (o->needs || (o->flags & OPT_SELECTS) || (others && strcmp(others, " --dry-run") != 0))
 		return arena_printf(a, "kavka help %s --all", owner->title);
 	if (!o->arg)
 		return arena_printf(a, "%s --%s", owner->line, o->name);
@@ -86,6 +79,24 @@ static const char *option_line(struct arena *a, const struct catalog_entry *owne
 	for (char *at = placeholder; *at; at++)
 		*at = (char)toupper((unsigned char)*at);
 	return arena_printf(a, "%s --%s %s", owner->line, o->name, placeholder);
+}
+
+static bool verb_features(const struct command *verb, const struct opt *o)
+{
+	return verb->most_used && word_in(verb->most_used, o->name, strlen(o->name));
+}
+
+/* An option that all verbs accept may matter only to those whose -h shows it. */
+static bool option_is_for_sibling(const struct command *c, const struct command *verb,
+				  const struct opt *o)
+{
+	if (!verb || verb->opts || !verb->most_used || verb_features(verb, o) ||
+	    verb_of_option(c, o) || opt_is_shared(o->name))
+		return false;
+	for (const struct command *const *v = c->verbs; *v; v++)
+		if (verb_features(*v, o))
+			return true;
+	return false;
 }
 
 /* Adds a command, or one of its verbs, with its examples and options. */
@@ -126,7 +137,8 @@ static void catalog_add_command(struct catalog *cat, const struct command *c,
 		/* The options that most commands have are listed for one of them. */
 		bool is_repeated = opt_is_shared(o->name) && strcmp(title, "topics list") != 0;
 
-		if (!opt_is_listed(o) || is_of_verb || is_repeated)
+		if (!opt_is_listed(o) || is_of_verb || is_repeated ||
+		    option_is_for_sibling(c, verb, o))
 			continue;
 		catalog_add(cat, (struct catalog_entry){
 					 arena_printf(a, "%s --%s", title, o->name),

@@ -20,10 +20,6 @@ static const struct example further_examples[] = {
 	{0},
 };
 
-/* These have a --dry-run, but neither remove nor replace anything. */
-#define ADDITIVE_COMMANDS "copy lab producer"
-#define ADDITIVE_VERBS "add create"
-
 /* The command that a line runs, or NULL if this build lacks it. */
 static const struct command *example_command(const char *line, const struct command **verb)
 {
@@ -59,8 +55,7 @@ static bool example_needs_dry_run(struct arena *a, const char *line)
 	const struct command *verb, *c = example_command(line, &verb);
 	const struct opt *dry_run;
 
-	if (!c || (c->verbs && !verb) || word_in(ADDITIVE_COMMANDS, c->name, strlen(c->name)) ||
-	    (verb && word_in(ADDITIVE_VERBS, verb->name, strlen(verb->name))) ||
+	if (!c || (c->verbs && !verb) || c->is_additive || (verb && verb->is_additive) ||
 	    example_has_option(line, "dry-run verify"))
 		return false;
 	if (verb)
