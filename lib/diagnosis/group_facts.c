@@ -10,7 +10,6 @@
 
 /* A lookup by timestamp reads from the broker's disk. The limit is for each round. */
 #define TIME_LOOKUPS_MAX 1024
-#define TREND_COMMITS_MIN 3
 #define SAMPLE_RECORDS 2000
 #define SAMPLE_BYTES (1 << 20)
 #define SAMPLE_KEYS 256
@@ -72,18 +71,21 @@ struct past_end {
 	int64_t offset; /* -1: unknown */
 };
 
-/* A lookup by time reads the first segment that reaches that time, even a remote one. With
- * ascending timestamps, any time after that of a local record is safe.
+/* In a tiered topic, a lookup by time may download a segment: before Kafka 4.0, even one that is
+ * still local (KAFKA-17498). The start of the local log also tells a user who may not see configs.
  * Source: RemoteLogManager.findOffsetByTimestamp() */
-static void read_local_times(struct group_facts *g, struct inquiry *q)
+static void read_searchable(struct group_facts *g, struct inquiry *q)
 {
-	struct position *starts = arena_array(q->arena, g->input_count + 1, sizeof(*starts));
+	struct position *starts = arena_array(q->arena, g->input_count, sizeof(*starts));
 	struct err err = {0};
 
 	for (size_t i = 0; i < g->input_count; i++) {
-		g->inputs[i].local_since_ms = INT64_MAX;
-		starts[i] = (struct position){.topic = g->inputs[i].topic,
-					      .partition = g->inputs[i].partition};
+		const struct group_input *in = &g->inputs[i];
+
+		starts[i] = (struct position){.topic = in->topic, .partition = in->partition};
+		/* Retrying it would use up the timeout. */
+		if (in->at.start < 0 || in->at.end < 0)
+			starts[i].error = KERR_LEADER_NOT_AVAILABLE;
 	}
 	if (inquiry_local_starts(q, starts, g->input_count, &err) < 0) {
 		inquiry_failed(q, producers_rate, &err, "Describe on the group's topics");
@@ -92,18 +94,9 @@ static void read_local_times(struct group_facts *g, struct inquiry *q)
 	for (size_t i = 0; i < g->input_count; i++) {
 		struct group_input *in = &g->inputs[i];
 
-		if (starts[i].error)
-			continue;
-		if (starts[i].offset <= in->at.start)
-			in->local_since_ms = 0;
-		else if (in->age_ms > 0 && in->unread->first_offset >= starts[i].offset)
-			in->local_since_ms = in->unread->timestamp + 1;
+		in->is_searchable = !starts[i].error && starts[i].offset <= in->at.start &&
+				    !(in->configs && inquiry_is_tiered(q, in->configs));
 	}
-}
-
-static bool past_end_is_local(const struct past_end *e)
-{
-	return MAX(e->at_ms, (int64_t)0) >= e->input->local_since_ms;
 }
 
 /* Infers them from the records' timestamps. Backdated records count as having arrived early, which
@@ -116,7 +109,7 @@ static bool past_ends_read(const struct group_facts *g, struct inquiry *q, struc
 	struct err err = {0};
 
 	for (size_t i = 0; i < count; i++) {
-		assert(past_end_is_local(&ends[i]));
+		assert(ends[i].input->is_searchable);
 		found[i] = (struct position){.topic = ends[i].input->topic,
 					     .partition = ends[i].input->partition,
 					     .offset = MAX(ends[i].at_ms, (int64_t)0),
@@ -146,7 +139,7 @@ static void suggest_observing(const struct group_facts *g, struct inquiry *q)
 /* A member that was up to date at its last commit is not falling behind. */
 static bool assignee_may_fall_behind(const struct group_facts *g, const struct assignee *a)
 {
-	if (a->checkpoint_count < TREND_COMMITS_MIN || a->lag == 0)
+	if (a->checkpoint_count < 3 || a->lag == 0)
 		return false;
 	return a->largest->age_ms == 0 ||
 	       g->timeline.to_ms - a->oldest->age_ms <= a->checkpoints_ms[0];
@@ -167,9 +160,9 @@ static bool read_checkpoint(struct group_facts *g, struct inquiry *q, size_t ind
 
 			if (offset_series_at(&end.input->past->ends, end.at_ms) >= 0)
 				continue;
-			if (count < TIME_LOOKUPS_MAX && past_end_is_local(&end))
+			if (count < TIME_LOOKUPS_MAX && end.input->is_searchable)
 				ends[count++] = end;
-			else if (index < TREND_COMMITS_MIN)
+			else
 				suggest_observing(g, q);
 		}
 	}
@@ -189,26 +182,27 @@ static void read_trends(struct group_facts *g, struct inquiry *q)
 		assignee_measure(&g->assignees[i]);
 }
 
-/* Gives where the partitions of the topic of `like` ended at that time, and returns their number;
- * 0 unless all are known. */
+/* Gives where the partitions of the topic of `like` ended at that time, and returns their number.
+ * Either all offsets are known, or none. */
 static size_t topic_ends_read(const struct group_facts *g, struct inquiry *q,
 			      const struct group_input *like, int64_t at_ms, struct past_end **out)
 {
 	struct past_end *ends = arena_array(q->arena, g->input_count, sizeof(*ends));
+	bool is_known = true;
 	size_t count = 0;
 
 	*out = ends;
-	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++)
-		if (str_eq(in->topic, like->topic))
+	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++) {
+		if (str_eq(in->topic, like->topic)) {
 			ends[count++] = (struct past_end){.input = in, .at_ms = at_ms};
-	for (size_t i = 0; i < count; i++)
-		if (!past_end_is_local(&ends[i]))
-			return 0;
-	if (count > TIME_LOOKUPS_MAX || !past_ends_read(g, q, ends, count))
-		return 0;
-	for (size_t i = 0; i < count; i++)
-		if (ends[i].offset < 0)
-			return 0;
+			is_known &= in->is_searchable;
+		}
+	}
+	is_known = is_known && count <= TIME_LOOKUPS_MAX && past_ends_read(g, q, ends, count);
+	for (size_t i = 0; is_known && i < count; i++)
+		is_known = ends[i].offset >= 0;
+	for (size_t i = 0; !is_known && i < count; i++)
+		ends[i].offset = -1;
 	return count;
 }
 
@@ -238,19 +232,16 @@ static void read_arrivals(struct group_facts *g, struct inquiry *q, int64_t sinc
 {
 	struct lag_sample *s = &g->sample;
 	struct past_end *ends;
-	bool has_ends = topic_ends_read(g, q, s->input, since_ms, &ends) > 0;
-	size_t count = 0;
+	size_t count = topic_ends_read(g, q, s->input, since_ms, &ends);
+	bool has_ends = ends->offset >= 0;
 
-	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++) {
-		if (!str_eq(in->topic, s->input->topic))
-			continue;
-
-		int64_t old_end = has_ends ? ends[count].offset
+	for (size_t i = 0; i < count; i++) {
+		const struct group_input *in = ends[i].input;
+		int64_t old_end = has_ends ? ends[i].offset
 					   : offset_series_at(&in->past->ends, g->first_look_ms);
 
 		if (old_end < 0 || in->at.end < old_end)
 			return;
-		count++;
 		s->topic_arrived_count += in->at.end - old_end;
 		if (in == s->input)
 			s->arrived_count = in->at.end - old_end;
@@ -354,9 +345,9 @@ static void read_offsets_retention(struct group_facts *g, struct inquiry *q)
 		g->offsets_retention_ms = MINUTE_MS * (int32_t)inquiry_config_int(q, r, key.data);
 }
 
-static void retention_apply(struct group_facts *g, struct inquiry *q, const struct group_input *in,
-			    const struct describe_configs_response_result *configs)
+static void retention_apply(struct group_facts *g, struct inquiry *q, const struct group_input *in)
 {
+	const struct describe_configs_response_result *configs = in->configs;
 	struct unread_expiry *e = &g->expiry;
 	int64_t retention_ms = inquiry_config_int(q, configs, "retention.ms");
 
@@ -370,10 +361,10 @@ static void retention_apply(struct group_facts *g, struct inquiry *q, const stru
 		*e = (struct unread_expiry){.input = in, .retention_ms = retention_ms};
 }
 
-static void read_retention(struct group_facts *g, struct inquiry *q)
+static void read_topic_configs(struct group_facts *g, struct inquiry *q)
 {
 	const struct str keys[] = {STR_LIT("cleanup.policy"), STR_LIT("retention.ms"),
-				   STR_LIT("retention.bytes")};
+				   STR_LIT("retention.bytes"), STR_LIT("remote.storage.enable")};
 	struct str *topics = arena_array(q->arena, g->input_count, sizeof(*topics));
 	struct config_query query = {.type = CONFIG_RESOURCE_TOPIC,
 				     .names = topics,
@@ -381,39 +372,49 @@ static void read_retention(struct group_facts *g, struct inquiry *q)
 				     .key_count = ARRAY_LEN(keys)};
 
 	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++)
-		if (in->lag.known > 0 &&
-		    (query.count == 0 || !str_eq(in->topic, topics[query.count - 1])))
+		if (query.count == 0 || !str_eq(in->topic, topics[query.count - 1]))
 			topics[query.count++] = in->topic;
 
 	const struct describe_configs_response_result *results = inquiry_configs(
 		q, &query, "the retention", "DescribeConfigs on the group's topics");
 
-	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++) {
+	for (struct group_input *in = g->inputs; results && in < g->inputs + g->input_count; in++) {
 		const struct str *topic =
 			bsearch(&in->topic, topics, query.count, sizeof(*topics), str_order);
 
-		if (results && topic && in->assignee)
-			retention_apply(g, q, in, &results[topic - topics]);
+		in->configs = &results[topic - topics];
 	}
+}
+
+/* Assumes that the unread records arrived evenly. */
+static int64_t unread_count_older_than(const struct group_input *in, int64_t age_ms)
+{
+	double share = 1 - (double)MAX(age_ms, (int64_t)0) / (double)in->age_ms;
+
+	return (int64_t)(share * (double)(in->lag.known - in->lag.removed));
 }
 
 /* Counts the records that expire within twice the time that the first one has left. */
 static void read_due(struct group_facts *g, struct inquiry *q)
 {
 	struct unread_expiry *e = &g->expiry;
-	struct past_end *ends;
 
 	e->due_ms = MAX(2 * (e->retention_ms - e->input->age_ms), MINUTE_MS);
 
-	size_t count = topic_ends_read(g, q, e->input,
-				       g->timeline.to_ms + e->due_ms - e->retention_ms, &ends);
+	int64_t age_ms = e->retention_ms - e->due_ms;
+	struct past_end *ends;
+	size_t count = topic_ends_read(g, q, e->input, g->timeline.to_ms - age_ms, &ends);
 
-	e->due_count = count > 0 ? 0 : -1;
-	for (size_t i = 0; i < count; i++) {
-		const struct group_input *in = ends[i].input;
+	for (const struct past_end *end = ends; end < ends + count; end++) {
+		const struct group_input *in = end->input;
 
-		if (in->assignee == e->input->assignee && in->age_ms > 0)
-			e->due_count += MAX(ends[i].offset - in->unread->first_offset, (int64_t)0);
+		if (in->assignee != e->input->assignee || in->age_ms == 0)
+			continue;
+
+		int64_t due_count = end->offset >= 0 ? end->offset - in->unread->first_offset
+						     : unread_count_older_than(in, age_ms);
+
+		e->due_count += MAX(due_count, (int64_t)0);
 	}
 }
 
@@ -446,6 +447,14 @@ static void note_short_timeline(const struct group_facts *g, struct inquiry *q)
 	inquiry_gap(q, "the group's progress over time", reason);
 }
 
+static bool group_may_be_behind(const struct group_facts *g)
+{
+	for (const struct assignee *a = g->assignees; a < g->assignees + g->assignee_count; a++)
+		if (assignee_is_behind(a) || assignee_may_fall_behind(g, a))
+			return true;
+	return false;
+}
+
 void group_facts_complete(struct group_facts *g, struct inquiry *q)
 {
 	read_unread(g, q);
@@ -457,8 +466,10 @@ void group_facts_complete(struct group_facts *g, struct inquiry *q)
 	read_blocker(g, q);
 	if (g->view.member_count == 0 && g->view.offset_count > 0 && g->view.type != GROUP_SHARE)
 		read_offsets_retention(g, q);
-	if (g->input_count > 0)
-		read_local_times(g, q);
+	if (group_may_be_behind(g)) {
+		read_topic_configs(g, q);
+		read_searchable(g, q);
+	}
 	read_trends(g, q);
 	inquiry_end(q);
 
@@ -470,7 +481,9 @@ void group_facts_complete(struct group_facts *g, struct inquiry *q)
 	if (g->view.member_count > 0)
 		read_quotas(g, q);
 	read_sample(g, q, worst->largest);
-	read_retention(g, q);
+	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++)
+		if (in->configs && in->assignee && in->lag.known > 0)
+			retention_apply(g, q, in);
 	if (g->expiry.input)
 		read_due(g, q);
 	inquiry_end(q);

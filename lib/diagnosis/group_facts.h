@@ -35,8 +35,8 @@ struct group_input {
 	/* Of that record. 0 if it is unknown, or if the consumer may have started after it, because
 	 * there is neither a commit nor a transaction in the way. */
 	int64_t age_ms;
-	/* A lookup of an earlier time might read remote storage. 0: the whole log is local. */
-	int64_t local_since_ms;
+	const struct describe_configs_response_result *configs; /* of its topic; may be NULL */
+	bool is_searchable; /* by time: it has a leader, and nothing in remote storage */
 };
 
 /* From one commit to a later one. */
@@ -95,7 +95,7 @@ struct unread_expiry {
 	const struct group_input *input; /* NULL: none is close */
 	int64_t retention_ms;
 	/* So many unread records of its topic and assignee pass the retention within that time. */
-	int64_t due_count, due_ms; /* the count is -1 if it is unknown */
+	int64_t due_count, due_ms;
 };
 
 struct group_facts {

@@ -21,7 +21,7 @@ static void judge_retention_ms(const struct facts *facts, struct finding *f)
 	const struct group_input *in = e->input;
 	int64_t left_ms = e->retention_ms - in->age_ms;
 	bool has_stopped = assignee_has_stopped(g, in->assignee);
-	double rate = has_stopped || e->due_count < 0 ? 0 : assignee_read_rate(in->assignee);
+	double rate = has_stopped ? 0 : assignee_read_rate(in->assignee);
 	int64_t readable_count = (int64_t)(rate * (double)e->due_ms / 1000);
 	const char *when = "at any time", *pace = "";
 
@@ -31,7 +31,8 @@ static void judge_retention_ms(const struct facts *facts, struct finding *f)
 		when = arena_printf(f->arena, "in %s", quote_duration(f, left_ms));
 	if (rate > 0)
 		pace = arena_printf(f->arena,
-				    "; %s expire within %s, and at its pace the group reads %s",
+				    "; about %s expire within %s, and at its pace the group "
+				    "reads %s",
 				    quote_count(f, e->due_count), quote_duration(f, e->due_ms),
 				    quote_count(f, readable_count));
 	/* A segment remains until its newest record has expired. */

@@ -96,6 +96,11 @@ int64_t inquiry_config_int(struct inquiry *q, const struct describe_configs_resp
 	return strtoll(inquiry_config(q, r, key), NULL, 10);
 }
 
+bool inquiry_is_tiered(struct inquiry *q, const struct describe_configs_response_result *r)
+{
+	return strcmp(inquiry_config(q, r, "remote.storage.enable"), "true") == 0;
+}
+
 /* ---- Records --------------------------------------------------------------------------------- */
 
 int inquiry_local_starts(struct inquiry *q, struct position *starts, size_t count, struct err *err)
@@ -111,7 +116,7 @@ int inquiry_local_starts(struct inquiry *q, struct position *starts, size_t coun
 		return rc;
 	/* A broker without this lookup has no tiered storage (KIP-405). */
 	for (size_t i = 0; i < count; i++) {
-		if (rc < 0 || starts[i].error == KERR_UNSUPPORTED_VERSION) {
+		if (starts[i].error ? starts[i].error == KERR_UNSUPPORTED_VERSION : rc < 0) {
 			starts[i].offset = 0;
 			starts[i].error = KERR_NONE;
 		}

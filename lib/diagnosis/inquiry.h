@@ -58,8 +58,10 @@ const char *inquiry_config(struct inquiry *q, const struct describe_configs_resp
 			   const char *key);
 int64_t inquiry_config_int(struct inquiry *q, const struct describe_configs_response_result *r,
 			   const char *key);
+bool inquiry_is_tiered(struct inquiry *q, const struct describe_configs_response_result *r);
 
-/* Sets each `offset` to the first that needs no remote storage, or sets its `error`. */
+/* Sets each `offset` to the first that needs no remote storage, or sets its `error`. Skips those
+ * that already have an error. */
 MUST_USE int inquiry_local_starts(struct inquiry *q, struct position *starts, size_t count,
 				  struct err *err);
 /* peek_run() with one fetch of at most `window_bytes` for each target. The caller sets that, the

@@ -44,7 +44,7 @@ static void topic_read_policy(struct inquiry *q, struct topic_facts *t)
 		.is_known = strcmp(cleanup, "-1") != 0,
 		.deletes = strstr(cleanup, "delete") != NULL,
 		.compacts = strstr(cleanup, "compact") != NULL,
-		.is_tiered = strcmp(inquiry_config(q, r, "remote.storage.enable"), "true") == 0,
+		.is_tiered = inquiry_is_tiered(q, r),
 		.retention_ms = inquiry_config_int(q, r, "retention.ms"),
 		.retention_bytes = inquiry_config_int(q, r, "retention.bytes"),
 		.roll_ms = inquiry_config_int(q, r, "segment.ms"),

@@ -89,7 +89,18 @@ def group_hot_key(s):
     s.feed(25, key=mostly_one_key)
 
 
-def create_tiered(s, partitions):
+@incident((*OF_GROUP, "--timeout", 3000), "slow-consumers", "worker-a", is_kavka_only=True)
+def slow_beside_offline_partition(s):
+    s.create()
+    s.member("worker-a", work_ms=100, topic_metadata_refresh_interval_ms=1000)
+    s.await_members(1)
+    second = s.second_broker()
+    s.kavka("topics", "alter", TOPIC, "--partitions", 2, "--replica-assignment", "1,2", "--wait")
+    second.stop()
+    s.feed(25)
+
+
+def create_tiered(s, partitions, **configs):
     """Each partition begins with records that are only in remote storage."""
     def is_offloaded():
         starts = s.kavka("offsets", TOPIC, "--time", "earliest-local").split()
@@ -98,20 +109,19 @@ def create_tiered(s, partitions):
     s.start(kavka_remote_storage_url=s.directory / "store", log_retention_check_interval_ms=100,
             remote_log_manager_task_interval_ms=100,
             rlmm_config_remote_log_metadata_topic_num_partitions=1)
-    s.create(partitions, remote_storage_enable="true", local_retention_ms=HOUR_MS)
+    s.create(partitions, remote_storage_enable="true", local_retention_ms=HOUR_MS, **configs)
     s.write(partitions, timestamp=ago(2 * HOUR_MS))
     wait_for("the uploads", is_offloaded, interval_s=0.5)
 
 
-@incident(OF_GROUP, "slow-consumers", "worker-a", is_kavka_only=True)
-def tiered_slow_consumer(s):
-    create_tiered(s, 1)
-    s.member("worker-a", work_ms=100)
-    s.await_members(1)
-    s.feed(25)
+@incident(OF_GROUP, "unread-expiring", "at its pace", is_kavka_only=True)
+def tiered_unread_expiring(s):
+    create_tiered(s, 1, retention_ms=DAY_MS)
+    s.write(200_000, timestamp=lambda i: ago(DAY_MS - HOUR_MS - 400 * i))
+    s.member("worker-a", work_ms=2000)
 
 
-@incident((*OF_GROUP, "--observe", "10s"), "hot-key", "merchant-7", also=("slow-consumers",),
+@incident((*OF_GROUP, "--observe", "40s"), "hot-key", "merchant-7", also=("slow-consumers",),
           is_kavka_only=True)
 def tiered_hot_key(s):
     create_tiered(s, 2)

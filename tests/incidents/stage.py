@@ -39,19 +39,20 @@ class Stage(contextlib.ExitStack):
     def __init__(self, directory, options):
         super().__init__()
         self.directory, self.options = directory, options
-        self.address = self.sasl_address = None
+        self.address = self.sasl_address = self.voters = None
         self.findings = []  # of the last diagnosis
         self.partition_counts = {}
 
     def start(self, **configs):
         """Only needed for broker configs."""
         self.address, self.sasl_address, controller = (f"{HOST}:{port}" for port in free_ports(3))
+        self.voters = f"1@{controller}"
         usual = {
             "listeners": f"PLAINTEXT://{self.address},SASL://{self.sasl_address},"
                          f"CONTROLLER://{controller}",
             "listener.security.protocol.map":
                 "PLAINTEXT:PLAINTEXT,SASL:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
-            "controller.quorum.voters": f"1@{controller}",
+            "controller.quorum.voters": self.voters,
             "sasl.enabled.mechanisms": "PLAIN",
             "listener.name.sasl.plain.sasl.jaas.config":
                 f'{PLAIN} user_reader="secret" user_app="secret";',
@@ -60,6 +61,17 @@ class Stage(contextlib.ExitStack):
         }
         broker = self.enter_context(Broker(self.directory / "broker", self.options.broker))
         broker.start(*pairs(usual | configs))
+
+    def second_broker(self):
+        directory = self.directory / "second"
+        configs = ["node.id=2", "process.roles=broker", f"controller.quorum.voters={self.voters}",
+                   "controller.listener.names=CONTROLLER", f"log.dirs={directory}/data",
+                   f"listeners=PLAINTEXT://{HOST}:{free_ports(1)[0]}"]
+        file = self.directory / "second.properties"
+        file.write_text("\n".join(configs))
+        cluster_id = self.kavka("cluster", "cluster-id").split()[-1]
+        run(KAVKA, "storage", "format", "--config", file, f"--cluster-id={cluster_id}")
+        return self.enter_context(Broker(directory)).start(*configs)
 
     def kavka(self, *words, **options):
         return run(KAVKA, *words, "-b", self.address, **options)
@@ -149,7 +161,8 @@ class Stage(contextlib.ExitStack):
                      "sasl.jaas.config": f'{PLAIN} username="reader" password="secret";'}
             words = ["-b", self.sasl_address, *(f"--command-property={p}" for p in pairs(login))]
             words += ["--observe", "60s"] * ("--group" in target)
-        done = execute(KAVKA, "doctor", *target, *words, "--json", "--timeout", 30000, status=None)
+        words += ["--timeout", 30000] * ("--timeout" not in target)
+        done = execute(KAVKA, "doctor", *target, *words, "--json", status=None)
         assert done.returncode in (0, 1) and done.stdout, done.stderr
         self.findings = [f for f in map(json.loads, done.stdout.splitlines())
                          if f.get("check") in ("cause", "evidence")

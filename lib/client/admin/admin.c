@@ -428,8 +428,10 @@ int admin_batch_offsets(struct admin_batch *b, struct position *positions, size_
 			break;
 		}
 		rc = client_sleep(c, client_backoff_ms(c, ++attempt));
-		if (rc == E_INTERRUPTED)
+		if (rc == E_INTERRUPTED) {
+			err_set(err, rc, "%s", err_text(rc));
 			break;
+		}
 	}
 	for (size_t i = 0; i < count; i++)
 		client_unwant_topic(c, positions[i].topic);

@@ -408,8 +408,6 @@ static void unread_records_expire_unless_read_in_time(void **state UNUSED)
 	expect("");
 	g.expiry.due_count = 600000;
 	assert_non_null(strstr(expect("unread-expiring ").message, "t-0 in 10m"));
-	g.expiry.due_count = -1;
-	assert_null(strstr(expect("").message, "at its pace"));
 	restart();
 	play(0, slow);
 	g.sample = (struct lag_sample){
