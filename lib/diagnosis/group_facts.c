@@ -10,6 +10,7 @@
 
 /* A lookup by timestamp reads from the broker's disk. The limit is for each round. */
 #define TIME_LOOKUPS_MAX 1024
+#define TREND_COMMITS_MIN 3
 #define SAMPLE_RECORDS 2000
 #define SAMPLE_BYTES (1 << 20)
 #define SAMPLE_KEYS 256
@@ -132,14 +133,16 @@ static bool past_ends_read(const struct group_facts *g, struct inquiry *q, struc
 
 static void suggest_observing(const struct group_facts *g, struct inquiry *q)
 {
-	if (g->first_look_ms == g->timeline.to_ms)
-		inquiry_gap(q, "the rates of all partitions", "needs --observe 60s");
+	bool has_observed = g->first_look_ms < g->timeline.to_ms;
+
+	inquiry_gap(q, "the rates of all partitions",
+		    has_observed ? "needs a longer --observe" : "needs --observe 60s");
 }
 
 /* A member that was up to date at its last commit is not falling behind. */
 static bool assignee_may_fall_behind(const struct group_facts *g, const struct assignee *a)
 {
-	if (a->checkpoint_count < 3 || a->lag == 0)
+	if (a->checkpoint_count < TREND_COMMITS_MIN || a->lag == 0)
 		return false;
 	return a->largest->age_ms == 0 ||
 	       g->timeline.to_ms - a->oldest->age_ms <= a->checkpoints_ms[0];
@@ -162,7 +165,7 @@ static bool read_checkpoint(struct group_facts *g, struct inquiry *q, size_t ind
 				continue;
 			if (count < TIME_LOOKUPS_MAX && end.input->is_searchable)
 				ends[count++] = end;
-			else
+			else if (index < TREND_COMMITS_MIN)
 				suggest_observing(g, q);
 		}
 	}
@@ -182,8 +185,8 @@ static void read_trends(struct group_facts *g, struct inquiry *q)
 		assignee_measure(&g->assignees[i]);
 }
 
-/* Gives where the partitions of the topic of `like` ended at that time, and returns their number.
- * Either all offsets are known, or none. */
+/* Gives where the online partitions of the topic of `like` ended at that time, and returns their
+ * number. Either all offsets are known, or none. */
 static size_t topic_ends_read(const struct group_facts *g, struct inquiry *q,
 			      const struct group_input *like, int64_t at_ms, struct past_end **out)
 {
@@ -193,7 +196,7 @@ static size_t topic_ends_read(const struct group_facts *g, struct inquiry *q,
 
 	*out = ends;
 	for (const struct group_input *in = g->inputs; in < g->inputs + g->input_count; in++) {
-		if (str_eq(in->topic, like->topic)) {
+		if (in == like || (str_eq(in->topic, like->topic) && in->at.end >= 0)) {
 			ends[count++] = (struct past_end){.input = in, .at_ms = at_ms};
 			is_known &= in->is_searchable;
 		}
@@ -248,7 +251,7 @@ static void read_arrivals(struct group_facts *g, struct inquiry *q, int64_t sinc
 	}
 	if (has_ends || s->topic_arrived_count >= OBSERVED_RECORDS_MIN)
 		s->partition_count = count;
-	else if (count > 1 && s->input->assignee->member)
+	else if (count > 1 && s->input->assignee->member && g->first_look_ms == g->timeline.to_ms)
 		suggest_observing(g, q);
 }
 
@@ -386,35 +389,26 @@ static void read_topic_configs(struct group_facts *g, struct inquiry *q)
 	}
 }
 
-/* Assumes that the unread records arrived evenly. */
-static int64_t unread_count_older_than(const struct group_input *in, int64_t age_ms)
-{
-	double share = 1 - (double)MAX(age_ms, (int64_t)0) / (double)in->age_ms;
-
-	return (int64_t)(share * (double)(in->lag.known - in->lag.removed));
-}
-
 /* Counts the records that expire within twice the time that the first one has left. */
 static void read_due(struct group_facts *g, struct inquiry *q)
 {
 	struct unread_expiry *e = &g->expiry;
+	struct past_end *ends;
 
 	e->due_ms = MAX(2 * (e->retention_ms - e->input->age_ms), MINUTE_MS);
 
-	int64_t age_ms = e->retention_ms - e->due_ms;
-	struct past_end *ends;
-	size_t count = topic_ends_read(g, q, e->input, g->timeline.to_ms - age_ms, &ends);
+	size_t count = topic_ends_read(g, q, e->input,
+				       g->timeline.to_ms + e->due_ms - e->retention_ms, &ends);
 
-	for (const struct past_end *end = ends; end < ends + count; end++) {
-		const struct group_input *in = end->input;
+	if (ends->offset < 0) {
+		e->due_count = -1;
+		return;
+	}
+	for (size_t i = 0; i < count; i++) {
+		const struct group_input *in = ends[i].input;
 
-		if (in->assignee != e->input->assignee || in->age_ms == 0)
-			continue;
-
-		int64_t due_count = end->offset >= 0 ? end->offset - in->unread->first_offset
-						     : unread_count_older_than(in, age_ms);
-
-		e->due_count += MAX(due_count, (int64_t)0);
+		if (in->assignee == e->input->assignee && in->age_ms > 0)
+			e->due_count += MAX(ends[i].offset - in->unread->first_offset, (int64_t)0);
 	}
 }
 
@@ -455,7 +449,7 @@ static bool group_may_be_behind(const struct group_facts *g)
 	return false;
 }
 
-void group_facts_complete(struct group_facts *g, struct inquiry *q)
+static void read_remaining(struct group_facts *g, struct inquiry *q)
 {
 	read_unread(g, q);
 	note_short_timeline(g, q);
@@ -487,4 +481,14 @@ void group_facts_complete(struct group_facts *g, struct inquiry *q)
 	if (g->expiry.input)
 		read_due(g, q);
 	inquiry_end(q);
+}
+
+/* The client keeps the topics' metadata meanwhile, or each lookup would request it again. */
+void group_facts_complete(struct group_facts *g, struct inquiry *q)
+{
+	for (size_t i = 0; i < g->input_count; i++)
+		client_want_topic(q->client, g->inputs[i].topic, false);
+	read_remaining(g, q);
+	for (size_t i = 0; i < g->input_count; i++)
+		client_unwant_topic(q->client, g->inputs[i].topic);
 }

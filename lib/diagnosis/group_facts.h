@@ -95,7 +95,7 @@ struct unread_expiry {
 	const struct group_input *input; /* NULL: none is close */
 	int64_t retention_ms;
 	/* So many unread records of its topic and assignee pass the retention within that time. */
-	int64_t due_count, due_ms;
+	int64_t due_count, due_ms; /* the count is -1 if it is unknown */
 };
 
 struct group_facts {

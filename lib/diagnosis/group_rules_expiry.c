@@ -22,21 +22,26 @@ static void judge_retention_ms(const struct facts *facts, struct finding *f)
 	int64_t left_ms = e->retention_ms - in->age_ms;
 	bool has_stopped = assignee_has_stopped(g, in->assignee);
 	double rate = has_stopped ? 0 : assignee_read_rate(in->assignee);
-	int64_t readable_count = (int64_t)(rate * (double)e->due_ms / 1000);
+	/* Without a count, all that is certain is that the lag expires within the retention. */
+	bool has_count = e->due_count >= 0;
+	int64_t due_count = has_count ? e->due_count : in->lag.known - in->lag.removed;
+	int64_t due_ms = has_count ? e->due_ms : e->retention_ms;
+	int64_t readable_count = (int64_t)(rate * (double)due_ms / 1000);
+	bool is_too_slow = rate > 0 && readable_count < due_count;
+	bool drains_in_time = rate * (double)left_ms / 1000 >= (double)in->assignee->lag;
 	const char *when = "at any time", *pace = "";
 
-	if (rate > 0 && readable_count >= e->due_count)
+	if (rate > 0 && !is_too_slow && (has_count || drains_in_time))
 		return;
 	if (left_ms > 0)
 		when = arena_printf(f->arena, "in %s", quote_duration(f, left_ms));
-	if (rate > 0)
+	if (is_too_slow)
 		pace = arena_printf(f->arena,
-				    "; about %s expire within %s, and at its pace the group "
-				    "reads %s",
-				    quote_count(f, e->due_count), quote_duration(f, e->due_ms),
+				    "; %s expire within %s, and at its pace the group reads %s",
+				    quote_count(f, due_count), quote_duration(f, due_ms),
 				    quote_count(f, readable_count));
 	/* A segment remains until its newest record has expired. */
-	finding_state(f, warn_if(has_stopped || rate > 0), CAUSE_LIKELY, group_subject(f, g),
+	finding_state(f, warn_if(has_stopped || is_too_slow), CAUSE_LIKELY, group_subject(f, g),
 		      "retention may delete unread records of %s %s: the oldest is at %" PRId64
 		      "%% of the topic's retention.ms of %s%s",
 		      cite_input(f, in), when, 100 * in->age_ms / e->retention_ms,

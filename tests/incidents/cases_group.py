@@ -117,7 +117,7 @@ def create_tiered(s, partitions, **configs):
 @incident(OF_GROUP, "unread-expiring", "at its pace", is_kavka_only=True)
 def tiered_unread_expiring(s):
     create_tiered(s, 1, retention_ms=DAY_MS)
-    s.write(200_000, timestamp=lambda i: ago(DAY_MS - HOUR_MS - 400 * i))
+    s.write(200_000, timestamp=ago(DAY_MS - HOUR_MS))
     s.member("worker-a", work_ms=2000)
 
 

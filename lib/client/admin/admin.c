@@ -352,6 +352,25 @@ static int offsets_round(struct offsets_run *run, struct err *err)
 	return left;
 }
 
+/* While any partition lacks a leader, a refresh is always pending, with a growing backoff. Lookups
+ * in other partitions do not wait for it. */
+static bool offsets_need_metadata(struct offsets_run *run)
+{
+	const struct client *c = run->client;
+	int code;
+
+	if (!c->meta.is_known)
+		return true;
+	if (!timer_is_pending(&c->meta.timer) && !c->meta.is_asking)
+		return false;
+	if (c->meta.missing_count == 0)
+		return true;
+	for (size_t i = 0; i < run->count; i++)
+		if (!run->is_done[i] && offsets_leader(run, i, &code) < 0)
+			return true;
+	return false;
+}
+
 struct position *admin_log_bounds(struct arena *a, const struct position *partitions, size_t count)
 {
 	struct position *bounds = arena_array(a, 2 * count + 1, sizeof(*bounds));
@@ -409,8 +428,7 @@ int admin_batch_offsets(struct admin_batch *b, struct position *positions, size_
 	run.wanted = wanted;
 	run.index = positions_index(&run.arena, positions, count);
 	while (count > 0) {
-		if (attempt > 0 || !c->meta.is_known || timer_is_pending(&c->meta.timer) ||
-		    c->meta.is_asking)
+		if (attempt > 0 || offsets_need_metadata(&run))
 			rc = client_refresh_wait(c, err);
 		if (rc == 0)
 			rc = offsets_round(&run, err);

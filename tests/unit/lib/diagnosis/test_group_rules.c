@@ -417,6 +417,22 @@ static void unread_records_expire_unless_read_in_time(void **state UNUSED)
 	expect("slow-consumers ");
 }
 
+static void uncounted_records_are_judged_by_the_whole_lag(void **state UNUSED)
+{
+	struct traffic traffic = catching_up; /* it needs 4.2 hours */
+
+	play(0, traffic);
+	g.expiry = (struct unread_expiry){inputs, 25 * HOUR_MS, .due_count = -1};
+	assert_null(expect("").message);
+	g.expiry.retention_ms = 21 * HOUR_MS;
+	assert_non_null(strstr(expect("").message, "t-0 in 1h"));
+	restart();
+	traffic.backlog *= 10;
+	play(0, traffic);
+	g.expiry = (struct unread_expiry){inputs, 21 * HOUR_MS, .due_count = -1};
+	assert_non_null(strstr(expect("unread-expiring ").message, "expire within 21h"));
+}
+
 static void offsets_of_a_nightly_job_do_not_expire(void **state UNUSED)
 {
 	g.view.member_count = 0;
@@ -490,6 +506,7 @@ int main(void)
 		TEST(a_blocking_transaction_is_not_one_of_a_series),
 		TEST(a_quota_must_apply_and_be_reached),
 		TEST(unread_records_expire_unless_read_in_time),
+		TEST(uncounted_records_are_judged_by_the_whole_lag),
 		TEST(offsets_of_a_nightly_job_do_not_expire),
 		TEST(only_continuing_commits_excuse_an_empty_group),
 		TEST(observations_reveal_members_between_them),
