@@ -14,6 +14,16 @@ static bool assignee_has_stopped(const struct group_facts *g, const struct assig
 	return g->view.member_count == 0 ? !group_is_advancing(g) : assignee_is_overdue(a);
 }
 
+static int64_t assignee_topic_lag(const struct assignee *a, struct str topic)
+{
+	int64_t lag = 0;
+
+	for (size_t i = 0; i < a->input_count; i++)
+		if (a->inputs[i]->age_ms > 0 && str_eq(a->inputs[i]->topic, topic))
+			lag += a->inputs[i]->lag.known - a->inputs[i]->lag.removed;
+	return lag;
+}
+
 static void judge_retention_ms(const struct facts *facts, struct finding *f)
 {
 	const struct group_facts *g = facts->group;
@@ -24,7 +34,7 @@ static void judge_retention_ms(const struct facts *facts, struct finding *f)
 	double rate = has_stopped ? 0 : assignee_read_rate(in->assignee);
 	/* Without a count, all that is certain is that the lag expires within the retention. */
 	bool has_count = e->due_count >= 0;
-	int64_t due_count = has_count ? e->due_count : in->lag.known - in->lag.removed;
+	int64_t due_count = has_count ? e->due_count : assignee_topic_lag(in->assignee, in->topic);
 	int64_t due_ms = has_count ? e->due_ms : e->retention_ms;
 	int64_t readable_count = (int64_t)(rate * (double)due_ms / 1000);
 	bool is_too_slow = rate > 0 && readable_count < due_count;

@@ -427,8 +427,11 @@ static void uncounted_records_are_judged_by_the_whole_lag(void **state UNUSED)
 	g.expiry.retention_ms = 21 * HOUR_MS;
 	assert_non_null(strstr(expect("").message, "t-0 in 1h"));
 	restart();
-	traffic.backlog *= 10;
+	g.view.member_count = 1;
+	members[0].assignment_count = 2;
+	traffic.backlog *= 6; /* at the member's rate, either partition alone would be in time */
 	play(0, traffic);
+	play(1, traffic);
 	g.expiry = (struct unread_expiry){inputs, 21 * HOUR_MS, .due_count = -1};
 	assert_non_null(strstr(expect("unread-expiring ").message, "expire within 21h"));
 }
