@@ -3,6 +3,12 @@
 pkg_check_modules(cmocka REQUIRED IMPORTED_TARGET cmocka)
 pkg_check_modules(openssl REQUIRED IMPORTED_TARGET openssl)
 
+# Only to end a hang. Some property tests take minutes under the thread sanitizer.
+set(unit_timeout_s 300)
+if(KAVKA_SANITIZE)
+	set(unit_timeout_s 1800)
+endif()
+
 # kavka_tests(GLOB TARGET): one program and one ctest entry for each source file, in subfolders too.
 function(kavka_tests pattern)
 	file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${pattern})
@@ -20,7 +26,7 @@ function(kavka_tests pattern)
 		target_link_libraries(${target} PRIVATE ${ARGN} PkgConfig::cmocka)
 		target_compile_definitions(${target} PRIVATE TESTS_DIR="${CMAKE_SOURCE_DIR}/tests")
 		add_test(NAME ${test_name} COMMAND ${target})
-		set_tests_properties(${test_name} PROPERTIES TIMEOUT 300)
+		set_tests_properties(${test_name} PROPERTIES TIMEOUT ${unit_timeout_s})
 	endforeach()
 endfunction()
 
