@@ -62,7 +62,7 @@ static const struct opt configs_opts[] = {
 	{"ip", OPT_STRING, AT(ip), .arg = "address", .flags = OPT_SELECTS,
 	 .help = "The client's IP address."},
 	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'g', .old = "G",
-	 .complete = COMPLETE_GROUP, .help = "The group."},
+	 .flags = OPT_SELECTS, .complete = COMPLETE_GROUP, .help = "The group."},
 	{"client-metrics", OPT_STRING, AT(client_metrics), .arg = "subscription",
 	 .flags = OPT_SELECTS,
 	 .help = "The client metrics subscription."},
