@@ -131,12 +131,15 @@ static bool past_ends_read(const struct group_facts *g, struct inquiry *q, struc
 	return true;
 }
 
+static bool group_was_observed(const struct group_facts *g)
+{
+	return g->first_look_ms < g->timeline.to_ms;
+}
+
 static void suggest_observing(const struct group_facts *g, struct inquiry *q)
 {
-	bool has_observed = g->first_look_ms < g->timeline.to_ms;
-
 	inquiry_gap(q, "the rates of all partitions",
-		    has_observed ? "needs a longer --observe" : "needs --observe 60s");
+		    group_was_observed(g) ? "needs a longer --observe" : "needs --observe 60s");
 }
 
 /* A member that was up to date at its last commit is not falling behind. */
@@ -249,9 +252,12 @@ static void read_arrivals(struct group_facts *g, struct inquiry *q, int64_t sinc
 		if (in == s->input)
 			s->arrived_count = in->at.end - old_end;
 	}
+
+	bool is_idle = group_was_observed(g) && s->topic_arrived_count == 0;
+
 	if (has_ends || s->topic_arrived_count >= OBSERVED_RECORDS_MIN)
 		s->partition_count = count;
-	else if (count > 1 && s->input->assignee->member && g->first_look_ms == g->timeline.to_ms)
+	else if (count > 1 && s->input->assignee->member && !is_idle)
 		suggest_observing(g, q);
 }
 

@@ -529,6 +529,32 @@ has_no_objects()
 	run ! grep "$T-0: cannot read remote records" "$BATS_FILE_TMPDIR/broker/log"
 }
 
+@test "tiered storage: doctor says when it has observed too few records to find a hot key" {
+	create local.retention.ms=-2
+	k topics alter "$T" --partitions 2 --wait
+	k groups reset "$T" -t "$T" --to-earliest --execute
+	printf '{"key":"hot","value":"first","timestamp":%s000}\n' $((EPOCHSECONDS - 3000)) |
+		k producer "$T" --input json
+	"$KAVKA_BIN" consumer "$T" -g "$T" -b "$BROKER" --command-property enable.auto.commit=false \
+		>consumed 3>&- &
+	follower=$!
+	wait_for 60 grep -q first consumed
+	run k doctor -g "$T" --timeout 20000
+	out_has "needs --observe 60s"
+	run k doctor -g "$T" --timeout 20000 --observe 1s
+	out_has "1 member"
+	[[ $output != *"the rates of all partitions"* ]]
+
+	k doctor -g "$T" --timeout 20000 --observe 10s >report 3>&- &
+	doctor=$!
+	while kill -0 "$doctor" 2>/dev/null; do
+		k producer "$T" --key hot --value next
+		sleep 0.3
+	done
+	run cat report
+	out_has "needs a longer --observe"
+}
+
 @test "tiered storage: a broker whose directory is not mounted uploads and deletes nothing" {
 	create local.retention.ms=-2 segment.bytes=1048576
 	seq -f '%01000.0f' 1 1500 >records
