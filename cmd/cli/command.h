@@ -168,7 +168,7 @@ struct command {
 	enum dialect dialect;
 	bool fails_fast;     /* Apache's tool does not wait for a broker to start */
 	bool is_own;         /* a subcommand that does not exist under Apache's name */
-	bool is_additive;    /* it removes and replaces nothing, so an example needs no --dry-run */
+	bool is_additive;    /* its examples destroy nothing, so they need no --dry-run */
 	const char *summary; /* one line, lower case */
 	enum section section;
 	/* NULL: none. A verb's first one follows a usage error, so it must destroy nothing. */

@@ -107,6 +107,12 @@ best()
 	END
 }
 
+@test "help: an option that selects an entity is not added to the example for another" {
+	run -0 kavka help --search configs group
+	out_has "--group"
+	[ "$(grep -c 'orders .*--group' <<<"$output")" -eq 0 ]
+}
+
 @test "help: a command's name shows its help, unless --search is given" {
 	[ "$(kavka help consumer lag)" = "$(kavka help consumer)" ]
 	run -0 kavka help --search consumer lag
