@@ -127,6 +127,7 @@ best()
 @test "help: the first examples run on a single broker" {
 	local name line
 
+	[ "$KAVKA_BROKER" = kavka ] || skip "repair needs kavka's own broker"
 	for name in topics producer copy configs offsets delete-records reassign log-dirs elect \
 		replica-verification groups transactions client-metrics api-versions cluster \
 		quorum features export apply wait repair api doctor; do
