@@ -10,7 +10,6 @@
 #include "base/redact.h"
 #include "base/text_file.h"
 #include "http/java_proxy.h"
-#include "tls/system_ca.h"
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -51,7 +50,7 @@ int http_client_load(struct err *err)
 static void set_pem(const struct curl_library *library, CURL *curl, CURLoption option,
 		    const char *text)
 {
-	struct curl_blob blob = {(void *)text, strlen(text), CURL_BLOB_COPY};
+	struct curl_blob blob = {(void *)text, strlen(text), CURL_BLOB_NOCOPY};
 
 	library->curl_easy_setopt(curl, option, &blob);
 }
@@ -70,36 +69,32 @@ void http_client_set_stores(const struct curl_library *library, CURL *curl,
 	}
 }
 
-static void set_system_cas(CURL *curl)
+static void set_system_cas(CURL *curl, struct system_ca *ca)
 {
 	const char *default_file = NULL, *default_dir = NULL;
-	struct system_ca ca;
-	struct arena arena;
 
 	lib.curl_easy_getinfo(curl, CURLINFO_CAINFO, &default_file);
 	lib.curl_easy_getinfo(curl, CURLINFO_CAPATH, &default_dir);
-	arena_init(&arena);
-	ca = system_ca_for_https(default_file, default_dir, &arena);
+	system_ca_refresh(ca, default_file, default_dir);
 	/* Setting an option, even to its default, can disable a native store. */
-	if (ca.file != default_file) {
-		lib.curl_easy_setopt(curl, CURLOPT_CAINFO, ca.file);
-		lib.curl_easy_setopt(curl, CURLOPT_PROXY_CAINFO, ca.file);
+	if (ca->file != default_file) {
+		lib.curl_easy_setopt(curl, CURLOPT_CAINFO, ca->file);
+		lib.curl_easy_setopt(curl, CURLOPT_PROXY_CAINFO, ca->file);
 	}
-	if (ca.dirs != default_dir) {
-		lib.curl_easy_setopt(curl, CURLOPT_CAPATH, ca.dirs);
-		lib.curl_easy_setopt(curl, CURLOPT_PROXY_CAPATH, ca.dirs);
+	if (ca->dirs) {
+		lib.curl_easy_setopt(curl, CURLOPT_CAPATH, ca->dirs);
+		lib.curl_easy_setopt(curl, CURLOPT_PROXY_CAPATH, ca->dirs);
 	}
-	if (ca.pem) {
-		set_pem(&lib, curl, CURLOPT_CAINFO_BLOB, ca.pem);
-		set_pem(&lib, curl, CURLOPT_PROXY_CAINFO_BLOB, ca.pem);
+	if (ca->pem) {
+		set_pem(&lib, curl, CURLOPT_CAINFO_BLOB, ca->pem);
+		set_pem(&lib, curl, CURLOPT_PROXY_CAINFO_BLOB, ca->pem);
 	}
-	arena_fini(&arena);
 }
 
-static void set_security(CURL *curl, const struct http_request *r)
+static void set_security(CURL *curl, const struct http_request *r, struct system_ca *ca)
 {
 	java_properties_warn();
-	set_system_cas(curl); /* first, because a truststore replaces them */
+	set_system_cas(curl, ca); /* first, because a truststore replaces them */
 	http_client_set_stores(&lib, curl, &r->stores);
 	if (r->ca_directory) {
 		if (!r->stores.trusted)
@@ -420,7 +415,7 @@ int http_client_send(struct http_client *client, const struct http_request *requ
 				    .active_ms = clock_mono_ms()};
 
 	set_target(curl, request);
-	set_security(curl, request);
+	set_security(curl, request, &client->system_ca);
 	set_deadlines(curl, request);
 	if (request->stream)
 		set_sockets(curl, client->sockets);
@@ -481,6 +476,7 @@ void http_client_fini(struct http_client *client)
 	if (client->sockets)
 		free(client->sockets->fds);
 	free(client->sockets);
+	system_ca_fini(&client->system_ca);
 	*client = (struct http_client){0};
 }
 

@@ -15,6 +15,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "http/text.h"
+#include "tls/system_ca.h"
 #include "tls/tls.h"
 
 #define HTTP_TEXT_BYTES_MAX (512 * 1024)
@@ -90,6 +91,7 @@ struct http_result {
 struct http_client {
 	void *curl;
 	struct http_sockets *sockets;
+	struct system_ca system_ca;
 };
 
 /* Loads libcurl ahead of the first request. E_NOT_FOUND. */

@@ -24,7 +24,8 @@ struct curl_library {
 	CURL_FUNCTIONS(LAZY_FIELD)
 };
 
-/* Takes the library as a parameter so that a test can observe the options. */
+/* The texts must outlive the transfer. Takes the library as a parameter so that a test can observe
+ * the options. */
 void http_client_set_stores(const struct curl_library *library, CURL *curl,
 			    const struct tls_pem *stores);
 

@@ -1,6 +1,7 @@
 #include "tls/system_ca.h"
 
 #include "base/java_property.h"
+#include "base/mem.h"
 #include "base/text_file.h"
 
 #include <stdlib.h>
@@ -66,20 +67,49 @@ const char *system_ca_append(const char *pem, struct arena *arena)
 			   arena);
 }
 
-struct system_ca system_ca_for_https(const char *default_file, const char *default_dir,
-				     struct arena *arena)
+/* Sets ca->pem, unless `chosen` has no certificate. */
+static void system_ca_join(struct system_ca *ca, const char *chosen)
 {
-	struct system_ca ca = {.file = default_file, .dirs = default_dir};
-	const char *pem = append_file("", getenv("SSL_CERT_FILE"), arena);
-	const char *dirs = getenv("SSL_CERT_DIR");
+	struct arena arena;
+	const char *pem;
+
+	arena_init(&arena);
+	pem = append_file("", chosen, &arena);
+	if (strstr(pem, "CERTIFICATE-----")) {
+		const char *both = append_file(pem, ca->file, &arena);
+
+		ca->pem = xstrdup(both);
+		/* The failure may be transient, like EMFILE. */
+		if (both == pem)
+			ca->versions.system = (struct file_version){0};
+	}
+	arena_fini(&arena);
+}
+
+void system_ca_refresh(struct system_ca *ca, const char *default_file, const char *default_dir)
+{
+	const char *chosen = getenv("SSL_CERT_FILE"), *dirs = getenv("SSL_CERT_DIR");
+	struct system_ca next = {.file = default_file};
 
 	if (!defaults_apply(default_file, default_dir))
-		ca.file = distribution_file();
-	if (strstr(pem, "CERTIFICATE-----"))
-		ca.pem = append_file(pem, ca.file, arena);
+		next.file = distribution_file();
+	/* First, so that a change during the load is noticed. */
+	file_version_read(chosen, &next.versions.chosen);
+	file_version_read(next.file, &next.versions.system);
+	if (ca->pem && memcmp(&ca->versions, &next.versions, sizeof(next.versions)) == 0)
+		return;
+	system_ca_join(&next, chosen);
 	if (dirs && *dirs)
-		ca.dirs = default_dir ? arena_printf(arena, "%s:%s", dirs, default_dir) : dirs;
-	return ca;
+		next.dirs = default_dir ? xasprintf("%s:%s", dirs, default_dir) : xstrdup(dirs);
+	system_ca_fini(ca);
+	*ca = next;
+}
+
+void system_ca_fini(struct system_ca *ca)
+{
+	free(ca->pem);
+	free(ca->dirs);
+	*ca = (struct system_ca){0};
 }
 
 void system_ca_allow_fallback(bool is_allowed)

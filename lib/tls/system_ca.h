@@ -8,6 +8,7 @@
 #define KAVKA_TLS_SYSTEM_CA_H
 
 #include "base/arena.h"
+#include "base/file_version.h"
 
 #include <stdbool.h>
 
@@ -19,17 +20,21 @@
  * substitute. */
 const char *system_ca_file(const char *default_file, const char *default_dir);
 
-/* Each member may be NULL. */
+/* Starts zeroed. Each string may be NULL. */
 struct system_ca {
 	const char *file;
-	const char *pem;  /* replaces `file` */
-	const char *dirs; /* hashed directories, separated by colons */
+	char *pem;  /* replaces `file` */
+	char *dirs; /* replace the default directory: hashed, separated by colons */
+	struct {
+		struct file_version chosen, system;
+	} versions; /* of the files in `pem` */
 };
 
-/* The system's CAs, given libcurl's compiled-in locations, plus those of $SSL_CERT_FILE and
- * $SSL_CERT_DIR, which libcurl ignores. A location without certificates adds none. */
-struct system_ca system_ca_for_https(const char *default_file, const char *default_dir,
-				     struct arena *arena);
+/* Sets `ca` to the system's CAs, given libcurl's compiled-in locations, plus those of
+ * $SSL_CERT_FILE and $SSL_CERT_DIR, which libcurl ignores. A location without certificates adds
+ * none. Cheap enough for every request: `pem` is rebuilt only if one of its files has changed. */
+void system_ca_refresh(struct system_ca *ca, const char *default_file, const char *default_dir);
+void system_ca_fini(struct system_ca *ca);
 
 /* `pem`, followed by the system's CAs and those of $SSL_CERT_FILE, if they can be read. */
 const char *system_ca_append(const char *pem, struct arena *arena);

@@ -3,19 +3,16 @@
 #include "tls/tls_int.h"
 
 #include "base/clock.h"
+#include "base/file_version.h"
 #include "base/mem.h"
-#include "base/os/file.h"
 #include "base/say.h"
 
 #include <string.h>
-#include <sys/stat.h>
 
 #define STORE_FILE_COUNT 3
 
 struct store_version {
-	struct {
-		int64_t inode, size_bytes, mtime_ms;
-	} files[STORE_FILE_COUNT];
+	struct file_version files[STORE_FILE_COUNT];
 };
 
 struct store_watch {
@@ -41,17 +38,11 @@ static bool store_version_read(const struct tls_options *o, struct store_version
 {
 	const char *const paths[STORE_FILE_COUNT] = {o->keystore_location, o->key_location,
 						     o->truststore_location};
-	struct stat file;
 
 	*out = (struct store_version){0};
 	for (size_t i = 0; i < STORE_FILE_COUNT; i++) {
-		if (!paths[i] || !*paths[i])
-			continue;
-		if (stat(paths[i], &file) < 0 || !(S_ISREG(file.st_mode) || S_ISDIR(file.st_mode)))
+		if (paths[i] && *paths[i] && !file_version_read(paths[i], &out->files[i]))
 			return false;
-		out->files[i].inode = (int64_t)file.st_ino;
-		out->files[i].size_bytes = file.st_size;
-		out->files[i].mtime_ms = os_file_mtime_ms(&file);
 	}
 	return true;
 }

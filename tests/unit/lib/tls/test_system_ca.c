@@ -6,8 +6,11 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #define MISSING TESTS_DIR "/missing"
+#define PEM_LINE "-----BEGIN CERTIFICATE-----"
 
 static void defaults_that_exist_are_kept(void **state)
 {
@@ -28,23 +31,66 @@ static void the_variable_precedes_the_distribution(void **state)
 
 static void https_keeps_the_defaults_beside_the_variables(void **state)
 {
-	struct system_ca ca;
-	struct arena arena;
+	struct system_ca ca = {0};
 
 	(void)state;
-	arena_init(&arena);
-	/* This line makes the file pass for PEM: -----BEGIN CERTIFICATE----- */
+	/* PEM_LINE makes this file pass for PEM. */
 	assert_int_equal(setenv("SSL_CERT_FILE", TESTS_DIR "/unit/lib/tls/test_system_ca.c", 1), 0);
 	assert_int_equal(setenv("SSL_CERT_DIR", "/chosen", 1), 0);
-	ca = system_ca_for_https(TESTS_DIR "/all", "/system", &arena);
+	system_ca_refresh(&ca, TESTS_DIR "/all", "/system");
 	assert_string_equal(ca.dirs, "/chosen:/system");
-	assert_non_null(strstr(ca.pem, "BEGIN CERTIFICATE"));
+	assert_non_null(strstr(ca.pem, PEM_LINE));
 	assert_non_null(strstr(ca.pem, "\n#!/usr/bin/env bash\n"));
 	assert_int_equal(setenv("SSL_CERT_FILE", MISSING, 1), 0);
-	ca = system_ca_for_https(TESTS_DIR "/all", "/system", &arena);
+	system_ca_refresh(&ca, TESTS_DIR "/all", "/system");
 	assert_null(ca.pem);
 	assert_string_equal(ca.file, TESTS_DIR "/all");
-	arena_fini(&arena);
+	system_ca_fini(&ca);
+}
+
+static void append(int fd, const char *text)
+{
+	assert_int_equal(write(fd, text, strlen(text)), strlen(text));
+}
+
+static void refresh_without_descriptors(struct system_ca *ca, const char *default_file)
+{
+	struct rlimit limit;
+
+	assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, limit.rlim_max}), 0);
+	system_ca_refresh(ca, default_file, NULL);
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
+}
+
+static void https_rereads_the_files_only_after_a_change(void **state)
+{
+	char chosen[] = "/tmp/kavka-ca-XXXXXX", bundle[] = "/tmp/kavka-ca-XXXXXX";
+	int chosen_fd = mkstemp(chosen), bundle_fd = mkstemp(bundle);
+	struct system_ca ca = {0};
+
+	(void)state;
+	assert_int_equal(setenv("SSL_CERT_FILE", chosen, 1), 0);
+	append(chosen_fd, PEM_LINE);
+	system_ca_refresh(&ca, bundle, NULL);
+	refresh_without_descriptors(&ca, bundle);
+	assert_non_null(ca.pem);
+
+	append(bundle_fd, "public");
+	system_ca_refresh(&ca, bundle, NULL);
+	assert_string_equal(ca.pem, PEM_LINE "\npublic\n");
+	append(chosen_fd, "private");
+	refresh_without_descriptors(&ca, bundle); /* a failure is not cached */
+	system_ca_refresh(&ca, bundle, NULL);
+	assert_string_equal(ca.pem, PEM_LINE "private\npublic\n");
+	unlink(chosen);
+	system_ca_refresh(&ca, bundle, NULL);
+	assert_null(ca.pem);
+
+	system_ca_fini(&ca);
+	unlink(bundle);
+	close(chosen_fd);
+	close(bundle_fd);
 }
 
 int main(void)
@@ -53,6 +99,7 @@ int main(void)
 		cmocka_unit_test(defaults_that_exist_are_kept),
 		cmocka_unit_test(the_variable_precedes_the_distribution),
 		cmocka_unit_test(https_keeps_the_defaults_beside_the_variables),
+		cmocka_unit_test(https_rereads_the_files_only_after_a_change),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
