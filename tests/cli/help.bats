@@ -127,10 +127,10 @@ best()
 @test "help: the first examples run on a single broker" {
 	local name line
 
-	[ "$KAVKA_BROKER" = kavka ] || skip "repair needs kavka's own broker"
 	for name in topics producer copy configs offsets delete-records reassign log-dirs elect \
 		replica-verification groups transactions client-metrics api-versions cluster \
 		quorum features export apply wait repair api doctor; do
+		[[ $name != repair || $KAVKA_BROKER == kavka ]] || continue
 		line=$(kavka help "$name" | sed -n '1s/ *#.*//p')
 		echo "$line"
 		[[ $line == "  kavka $name"* ]]
