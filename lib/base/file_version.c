@@ -11,8 +11,10 @@ bool file_version_read(const char *path, struct file_version *out)
 	*out = (struct file_version){0};
 	if (!path || stat(path, &file) < 0 || !(S_ISREG(file.st_mode) || S_ISDIR(file.st_mode)))
 		return false;
+	out->device = (int64_t)file.st_dev;
 	out->inode = (int64_t)file.st_ino;
 	out->size_bytes = file.st_size;
 	out->mtime_ms = os_file_mtime_ms(&file);
+	out->ctime_s = file.st_ctime;
 	return true;
 }

@@ -67,12 +67,16 @@ const char *system_ca_append(const char *pem, struct arena *arena)
 			   arena);
 }
 
-/* Sets ca->pem, unless `chosen` has no certificate. */
+/* Sets ca->pem, unless `chosen` has no certificate or is the system's own file, as in many
+ * container images. */
 static void system_ca_join(struct system_ca *ca, const char *chosen)
 {
 	struct arena arena;
 	const char *pem;
 
+	if (ca->versions.chosen.size_bytes > 0 &&
+	    memcmp(&ca->versions.chosen, &ca->versions.system, sizeof(struct file_version)) == 0)
+		return;
 	arena_init(&arena);
 	pem = append_file("", chosen, &arena);
 	if (strstr(pem, "CERTIFICATE-----")) {

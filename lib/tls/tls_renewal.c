@@ -30,7 +30,7 @@ struct tls_renewal {
 struct tls_pem_renewal {
 	struct store_watch watch;
 	struct tls_options options;
-	struct arena *arena;
+	struct arena latest; /* the reloaded stores */
 };
 
 /* False if a file is missing, or cannot be read twice, like a pipe. */
@@ -130,7 +130,7 @@ static const char *option_copy(struct arena *arena, const char *text)
 
 struct tls_pem_renewal *tls_pem_renewal_new(const struct tls_options *o, struct arena *arena)
 {
-	struct tls_pem_renewal renewal = {.arena = arena};
+	struct tls_pem_renewal renewal = {0};
 
 	if (!store_version_read(o, &renewal.watch.loaded))
 		return NULL;
@@ -145,6 +145,7 @@ struct tls_pem_renewal *tls_pem_renewal_new(const struct tls_options *o, struct 
 		.truststore_password = option_copy(arena, o->truststore_password),
 		.truststore_certificates = option_copy(arena, o->truststore_certificates),
 	};
+	arena_init(&renewal.latest);
 	return arena_memdup(arena, &renewal, sizeof(renewal));
 }
 
@@ -153,9 +154,22 @@ void tls_pem_renewal_refresh(struct tls_pem_renewal *r, struct tls_pem *stores)
 	struct tls_context *next = store_watch_reload(&r->watch, &r->options, stores->key != NULL);
 	struct err err = {0};
 	struct tls_pem pem;
+	struct arena arena;
 
+	arena_init(&arena);
 	/* If a file has changed again in between, the next call notices that. */
-	if (next && tls_export_pem(&r->options, r->arena, &pem, &err) == 0)
+	if (next && tls_export_pem(&r->options, &arena, &pem, &err) == 0) {
+		arena_fini(&r->latest);
+		r->latest = arena;
 		*stores = pem;
+	} else {
+		arena_fini(&arena);
+	}
 	tls_context_unref(next);
+}
+
+void tls_pem_renewal_fini(struct tls_pem_renewal *r)
+{
+	if (r)
+		arena_fini(&r->latest);
 }

@@ -14,9 +14,10 @@ typedef struct tls_options tls_options_fn(const void *config);
 MUST_USE int tls_context_new_renewing(struct tls_context **out, tls_options_fn *options_of,
 				      const void *config, struct err *err);
 
-/* The same for the result of tls_export_pem(). The renewal, its copy of the store options and all
- * reloaded stores are in `arena`. NULL if the files cannot be read again. */
+/* The same for the result of tls_export_pem(). The renewal and its copy of the store options are in
+ * `arena`. NULL if the files cannot be read again. Reloaded stores last until the next reload. */
 struct tls_pem_renewal *tls_pem_renewal_new(const struct tls_options *o, struct arena *arena);
 void tls_pem_renewal_refresh(struct tls_pem_renewal *r, struct tls_pem *stores);
+void tls_pem_renewal_fini(struct tls_pem_renewal *r); /* accepts NULL */
 
 #endif

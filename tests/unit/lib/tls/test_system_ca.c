@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define MISSING TESTS_DIR "/missing"
@@ -53,6 +54,21 @@ static void append(int fd, const char *text)
 	assert_int_equal(write(fd, text, strlen(text)), strlen(text));
 }
 
+/* Like `cp -p` from a tree with normalized timestamps. Takes up to a second, the unit of ctime. */
+static void overwrite_keeping_mtime(int fd, const char *text)
+{
+	const struct timespec epoch[2] = {{0}};
+	struct stat before, after;
+
+	assert_int_equal(fstat(fd, &before), 0);
+	assert_int_equal(pwrite(fd, text, strlen(text), 0), strlen(text));
+	do {
+		usleep(10000);
+		assert_int_equal(futimens(fd, epoch), 0);
+		assert_int_equal(fstat(fd, &after), 0);
+	} while (after.st_ctime == before.st_ctime);
+}
+
 static void refresh_without_descriptors(struct system_ca *ca, const char *default_file)
 {
 	struct rlimit limit;
@@ -76,13 +92,20 @@ static void https_rereads_the_files_only_after_a_change(void **state)
 	refresh_without_descriptors(&ca, bundle);
 	assert_non_null(ca.pem);
 
-	append(bundle_fd, "public");
+	overwrite_keeping_mtime(bundle_fd, "public");
 	system_ca_refresh(&ca, bundle, NULL);
 	assert_string_equal(ca.pem, PEM_LINE "\npublic\n");
 	append(chosen_fd, "private");
 	refresh_without_descriptors(&ca, bundle); /* a failure is not cached */
 	system_ca_refresh(&ca, bundle, NULL);
 	assert_string_equal(ca.pem, PEM_LINE "private\npublic\n");
+	overwrite_keeping_mtime(bundle_fd, "PUBLIC");
+	system_ca_refresh(&ca, bundle, NULL);
+	assert_string_equal(ca.pem, PEM_LINE "private\nPUBLIC\n");
+	system_ca_refresh(&ca, chosen, NULL);
+	assert_null(ca.pem); /* not joined to itself */
+	assert_string_equal(ca.file, chosen);
+	system_ca_refresh(&ca, bundle, NULL);
 	unlink(chosen);
 	system_ca_refresh(&ca, bundle, NULL);
 	assert_null(ca.pem);
