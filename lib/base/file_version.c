@@ -15,6 +15,6 @@ bool file_version_read(const char *path, struct file_version *out)
 	out->inode = (int64_t)file.st_ino;
 	out->size_bytes = file.st_size;
 	out->mtime_ms = os_file_mtime_ms(&file);
-	out->ctime_s = file.st_ctime;
+	out->ctime_ms = os_file_ctime_ms(&file);
 	return true;
 }

@@ -8,7 +8,7 @@
 /* Has no padding, so memcmp() compares two. */
 struct file_version {
 	int64_t device, inode, size_bytes, mtime_ms;
-	int64_t ctime_s; /* `cp -p` can preserve all of the above */
+	int64_t ctime_ms; /* `cp -p` can preserve all of the above */
 };
 
 /* Follows symbolic links. Returns false and zeroes `out` if `path` is NULL, is missing, or cannot

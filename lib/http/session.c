@@ -166,7 +166,7 @@ void http_session_free(struct http_session *s)
 	if (!s)
 		return;
 	http_client_fini(&s->client);
-	tls_pem_renewal_fini(s->renewal);
+	tls_pem_renewal_free(s->renewal);
 	arena_fini(&s->arena);
 	free(s);
 }

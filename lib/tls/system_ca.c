@@ -67,24 +67,23 @@ const char *system_ca_append(const char *pem, struct arena *arena)
 			   arena);
 }
 
-/* Sets ca->pem, unless `chosen` has no certificate or is the system's own file, as in many
- * container images. */
+/* Sets ca->pem, unless `chosen` has no certificate. Even if it is the system's own file, as in many
+ * container images: given only a path, libcurl would miss a change. */
 static void system_ca_join(struct system_ca *ca, const char *chosen)
 {
+	bool is_same_file = memcmp(&ca->versions.chosen, &ca->versions.system,
+				   sizeof(ca->versions.chosen)) == 0;
 	struct arena arena;
 	const char *pem;
 
-	if (ca->versions.chosen.size_bytes > 0 &&
-	    memcmp(&ca->versions.chosen, &ca->versions.system, sizeof(struct file_version)) == 0)
-		return;
 	arena_init(&arena);
 	pem = append_file("", chosen, &arena);
 	if (strstr(pem, "CERTIFICATE-----")) {
-		const char *both = append_file(pem, ca->file, &arena);
+		const char *both = is_same_file ? pem : append_file(pem, ca->file, &arena);
 
 		ca->pem = xstrdup(both);
 		/* The failure may be transient, like EMFILE. */
-		if (both == pem)
+		if (!is_same_file && both == pem)
 			ca->versions.system = (struct file_version){0};
 	}
 	arena_fini(&arena);

@@ -168,7 +168,7 @@ void tls_pem_renewal_refresh(struct tls_pem_renewal *r, struct tls_pem *stores)
 	tls_context_unref(next);
 }
 
-void tls_pem_renewal_fini(struct tls_pem_renewal *r)
+void tls_pem_renewal_free(struct tls_pem_renewal *r)
 {
 	if (r)
 		arena_fini(&r->latest);

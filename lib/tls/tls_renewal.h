@@ -18,6 +18,7 @@ MUST_USE int tls_context_new_renewing(struct tls_context **out, tls_options_fn *
  * `arena`. NULL if the files cannot be read again. Reloaded stores last until the next reload. */
 struct tls_pem_renewal *tls_pem_renewal_new(const struct tls_options *o, struct arena *arena);
 void tls_pem_renewal_refresh(struct tls_pem_renewal *r, struct tls_pem *stores);
-void tls_pem_renewal_fini(struct tls_pem_renewal *r); /* accepts NULL */
+/* Frees the reloaded stores; call it before `arena` is freed. Accepts NULL. */
+void tls_pem_renewal_free(struct tls_pem_renewal *r);
 
 #endif

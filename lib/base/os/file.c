@@ -44,6 +44,17 @@ int64_t os_file_mtime_ms(const struct stat *file)
 	return (int64_t)mtime.tv_sec * 1000 + mtime.tv_nsec / 1000000;
 }
 
+int64_t os_file_ctime_ms(const struct stat *file)
+{
+#ifdef __APPLE__
+	struct timespec changed = file->st_ctimespec;
+#else
+	struct timespec changed = file->st_ctim;
+#endif
+
+	return (int64_t)changed.tv_sec * 1000 + changed.tv_nsec / 1000000;
+}
+
 /* ---- Writing --------------------------------------------------------------------------------- */
 
 int os_file_sync(int fd)

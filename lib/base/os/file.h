@@ -11,6 +11,7 @@
  * `is_direct` bypasses the page cache, or fails with EINVAL. */
 int os_file_open(const char *path, int flags, mode_t mode, bool is_direct);
 int64_t os_file_mtime_ms(const struct stat *file);
+int64_t os_file_ctime_ms(const struct stat *file);
 
 /* fsync() and fdatasync() that also flush the drive's cache, which those of macOS do not. */
 int os_file_sync(int fd);

@@ -2,6 +2,7 @@
  * ignores SSL_CERT_FILE. tests/packaging/archive.bats has the distributions' locations. */
 #include "unit/support.h"
 
+#include "base/os/file.h"
 #include "tls/system_ca.h"
 
 #include <stdlib.h>
@@ -54,7 +55,7 @@ static void append(int fd, const char *text)
 	assert_int_equal(write(fd, text, strlen(text)), strlen(text));
 }
 
-/* Like `cp -p` from a tree with normalized timestamps. Takes up to a second, the unit of ctime. */
+/* Like `cp -p` from a tree with normalized timestamps. Waits for a tick of the kernel's clock. */
 static void overwrite_keeping_mtime(int fd, const char *text)
 {
 	const struct timespec epoch[2] = {{0}};
@@ -63,10 +64,9 @@ static void overwrite_keeping_mtime(int fd, const char *text)
 	assert_int_equal(fstat(fd, &before), 0);
 	assert_int_equal(pwrite(fd, text, strlen(text), 0), strlen(text));
 	do {
-		usleep(10000);
 		assert_int_equal(futimens(fd, epoch), 0);
 		assert_int_equal(fstat(fd, &after), 0);
-	} while (after.st_ctime == before.st_ctime);
+	} while (os_file_ctime_ms(&after) == os_file_ctime_ms(&before));
 }
 
 static void refresh_without_descriptors(struct system_ca *ca, const char *default_file)
@@ -103,9 +103,8 @@ static void https_rereads_the_files_only_after_a_change(void **state)
 	system_ca_refresh(&ca, bundle, NULL);
 	assert_string_equal(ca.pem, PEM_LINE "private\nPUBLIC\n");
 	system_ca_refresh(&ca, chosen, NULL);
-	assert_null(ca.pem); /* not joined to itself */
-	assert_string_equal(ca.file, chosen);
-	system_ca_refresh(&ca, bundle, NULL);
+	refresh_without_descriptors(&ca, chosen);
+	assert_string_equal(ca.pem, PEM_LINE "private\n"); /* not joined to itself */
 	unlink(chosen);
 	system_ca_refresh(&ca, bundle, NULL);
 	assert_null(ca.pem);
