@@ -106,6 +106,12 @@ in_sync()
 	topics_of "$1" | jq -e '.[].partitions[] | .isr | length == 3'
 }
 
+# responds ID: to a client. No other node is asked: on a busy machine, any may be fenced briefly.
+responds()
+{
+	kavka cluster cluster-id -b "$(address "$1")"
+}
+
 topics_of()
 {
 	kavka topics --describe --topic "$1" --output json | jq -s .
@@ -206,7 +212,8 @@ says()
 	wait_for 30 has_leader_but "$alone"
 	wait_for 30 is_node "${others%,*}" sees "[$others]"
 	# Clients reach both sides still.
-	kavka api-versions -b "$(address "$alone")" >/dev/null
+	responds "$alone"
+	responds "${others%,*}"
 	run -0 lab heal
 	wait_for 30 is_node "${others%,*}" sees '[1,2,3]'
 	wait_for 30 is_node "$alone" sees '[1,2,3]'
@@ -229,7 +236,7 @@ says()
 	run -0 lab slow 2 150ms
 	out "the traffic of node 2 is delayed by 150 ms"
 	begun=$(date +%s%N)
-	kavka api-versions -b "$(address 2)" >/dev/null
+	responds 2
 	took=$((($(date +%s%N) - begun) / 1000000))
 	[ "$took" -ge 300 ]
 	is_node 2 delayMs 150
