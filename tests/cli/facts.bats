@@ -11,6 +11,7 @@ setup_file()
 setup()
 {
 	improvement
+	cd "$BATS_TEST_TMPDIR" || return
 	export XDG_STATE_HOME=$PWD/state XDG_CONFIG_HOME=$PWD/config
 	unset KAVKA_BOOTSTRAP_SERVERS KAVKA_PROFILE
 }
