@@ -33,12 +33,16 @@ struct client_conn {
 	int64_t used_ms;           /* the last request other than a metadata refresh */
 	struct client_row *moving; /* a copy of its row, while it moves to another shard */
 	int software;              /* its index in the row; -1: unknown */
+	bool was_member;           /* of a group */
 };
+
+enum membership_step { MEMBERSHIP_UNRELATED, MEMBERSHIP_REQUESTED, MEMBERSHIP_HELD };
 
 struct client_request {
 	int64_t now_ms;
 	int64_t bytes_in, bytes_out, throttle_ms, splittable_count;
 	int16_t api_key, api_version;
+	enum membership_step membership;
 	bool has_acks_zero;
 };
 

@@ -291,6 +291,26 @@ static void note_errors(const struct note *n)
 
 /* ---- Requests ------------------------------------------------------------------------------- */
 
+/* A new member has no id in the classic protocol, and epoch 0 in the others. */
+static enum membership_step membership_step_of(const struct request *r)
+{
+	const struct join_group_request *join = r->body;
+	const int32_t *epoch;
+
+	if (!r->body)
+		return MEMBERSHIP_UNRELATED;
+	switch (r->api->key) {
+	case API_JOIN_GROUP:
+		return join->member_id.len == 0 ? MEMBERSHIP_REQUESTED : MEMBERSHIP_UNRELATED;
+	case API_SYNC_GROUP: return MEMBERSHIP_HELD;
+	case API_CONSUMER_GROUP_HEARTBEAT:
+	case API_STREAMS_GROUP_HEARTBEAT:
+		epoch = message_field(r->api->request, r->body, "MemberEpoch");
+		return *epoch == 0 ? MEMBERSHIP_REQUESTED : MEMBERSHIP_HELD;
+	default: return MEMBERSHIP_UNRELATED;
+	}
+}
+
 static void note_request(const struct server_request *sr, struct client_conn *client,
 			 int64_t now_ms)
 {
@@ -303,6 +323,7 @@ static void note_request(const struct server_request *sr, struct client_conn *cl
 		.splittable_count = r->splittable_count,
 		.api_key = r->api->key,
 		.api_version = r->version,
+		.membership = membership_step_of(r),
 		.has_acks_zero = r->api->key == API_PRODUCE && r->no_response,
 	};
 

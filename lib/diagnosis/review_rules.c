@@ -137,8 +137,16 @@ static bool member_had_work(const struct facts *facts, const struct membership *
 	return false;
 }
 
+/* An evicted consumer leaves as one does that closes, but joins again at its next poll. */
+static bool member_came_back(const struct facts *facts, const struct membership *m)
+{
+	const struct node_activity_client *c = client_named(facts, m->client_id);
+
+	return c && c->has_rejoined;
+}
+
 /* Counts the successive memberships that max.poll.interval.ms ended with their work uncommitted,
- * and gives the last. A member leaves then as it does when it closes. */
+ * and gives the last. */
 static int64_t evictions_count(const struct facts *facts, const struct membership **last)
 {
 	int64_t count = 0, until_ms = INT64_MAX;
@@ -151,8 +159,8 @@ static int64_t evictions_count(const struct facts *facts, const struct membershi
 		    late_ms < -poll_ms * POLL_EARLY_PERCENT / 100)
 			continue;
 		if (!commit_was_refused(facts, m) &&
-		    (late_ms > POLL_LATE_MS || group_committed_during(facts->group, m) ||
-		     !member_had_work(facts, m)))
+		    (late_ms > POLL_LATE_MS || !member_came_back(facts, m) ||
+		     group_committed_during(facts->group, m) || !member_had_work(facts, m)))
 			continue;
 		if (count++ == 0)
 			*last = m;

@@ -16,6 +16,12 @@ CLIENT = {
     "client.id": "app",
     "logger": logging.Logger("silent", logging.CRITICAL + 1),
 }
+CONSUMER_PROTOCOL = {"group_protocol": "consumer"}
+CLASSIC_PROTOCOL = {
+    "group_protocol": "classic",
+    "session_timeout_ms": 1500,
+    "heartbeat_interval_ms": 300,
+}
 
 
 def dotted(configs):
@@ -136,14 +142,30 @@ def seconds(is_flawed):
     write(producer(), "orders", 3, timestamp=int(time.time()) if is_flawed else 1234567890)
 
 
-def slow_poll(is_flawed):
+def slow_poll(is_flawed, protocol=CONSUMER_PROTOCOL):
     """The same work within the limit."""
     write(producer(), "orders", 3)
-    limit_ms = 1500 if is_flawed else 60_000
-    client = consumer("orders", group_protocol="consumer", max_poll_interval_ms=limit_ms)
+    client = consumer("orders", max_poll_interval_ms=1500 if is_flawed else 60_000, **protocol)
     for _ in read(client, 3):
         time.sleep(2.5)
     client.close()
+
+
+def slow_poll_classic(is_flawed):
+    slow_poll(is_flawed, CLASSIC_PROTOCOL)
+
+
+def slow_close(_):
+    """Members that keep polling, and close without a commit just after max.poll.interval.ms."""
+    write(producer(), "orders", 1)
+    for protocol in CONSUMER_PROTOCOL, CLASSIC_PROTOCOL:
+        for _ in range(2):
+            group = protocol["group_protocol"]
+            client = consumer("orders", group_id=group, max_poll_interval_ms=1500, **protocol)
+            list(read(client, 1))
+            for _ in range(20):
+                assert client.poll(0.1) is None
+            client.close()
 
 
 def slow_idle(_):

@@ -27,6 +27,7 @@ MISTAKES = {
     "partitioners": ("WARN", "mixed-partitioners", "partitioner=murmur2_random"),
     "seconds": ("WARN", "timestamps-in-seconds", "in milliseconds"),
     "slow_poll": ("WARN", "poll-interval", "max.poll.interval.ms=1500"),
+    "slow_poll_classic": ("WARN", "poll-interval", "max.poll.interval.ms=1500"),
     "no_commit": ("INFO", "no-commit", "call commit()"),
     "no_leave": ("INFO", "no-leave", "app exited"),
     "producer_per_record": ("INFO", "request-shape", "short connections"),
@@ -37,7 +38,7 @@ both = pytest.mark.parametrize("kind", ["flawed", "correct"])
 
 
 def run(*words):
-    command = [KAVKA, "run", *TOPICS, *words]
+    command = [KAVKA, "run", *TOPICS, "--config=group.min.session.timeout.ms=1000", *words]
     return subprocess.run(command, env=ENV, capture_output=True, text=True, timeout=300)
 
 
@@ -65,6 +66,10 @@ def test_librdkafka(tmp_path, name, kind):
 
 def test_slow_idle_members_were_not_evicted(tmp_path):
     check(tmp_path, application("slow_idle"), "correct")
+
+
+def test_slow_members_that_close_were_not_evicted(tmp_path):
+    check(tmp_path, application("slow_close"), "flawed", ("INFO", "no-commit", "call commit()"))
 
 
 @pytest.mark.parametrize("kind", ["flawed", pytest.param("correct", id="correct-slow")])
