@@ -57,6 +57,7 @@ enum complete {
 	COMPLETE_USER,    /* asks the cluster */
 	COMPLETE_PRINCIPAL,
 	COMPLETE_SUBJECT, /* asks the registry */
+	COMPLETE_MEMBER,  /* of the line's --group, an OPT_LIST */
 };
 
 /* Receives one candidate for completion and its description, which may be NULL. */

@@ -59,6 +59,7 @@ static const struct opt groups_opts[] = {
 	{"remove-members", OPT_VERB, .flags = OPT_OWN,
 	 .help = "Remove members from a group without waiting for their sessions to expire."},
 	{"member", OPT_LIST, AT(member_ids), .arg = "id", .flags = OPT_OWN | OPT_NEEDS_VERB,
+	 .complete = COMPLETE_MEMBER,
 	 .help = "The instance id or member id to remove; may be repeated."},
 	{"all-members", OPT_FLAG, AT(all_members), .flags = OPT_OWN | OPT_NEEDS_VERB,
 	 .help = "Remove all members of the group."},

@@ -189,6 +189,9 @@ members()
 	err_has "if they are dead, remove them with: kavka groups remove-members $T --all-members"
 	own remove-members "$T" --member pod-0 --dry-run --json
 	out "{\"group\":\"$T\",\"consumerId\":\"a\",\"groupInstanceId\":\"pod-0\",\"error\":null,\"dryRun\":true}"
+	[ "$(kav complete -- kavka groups -b "$BROKER" remove-members "$T" --member "" | sort | xargs)" = "c d pod-0 pod-1" ]
+	[ "$(kav complete -- kavka groups -b "$BROKER" remove-members -g "$T" --member=c)" = --member=c ]
+	[ -z "$(kav complete -- kavka groups -b "$BROKER" remove-members --member "")" ]
 	own remove-members "$T" --member pod-9
 	expect 5
 	own remove-members "$T"

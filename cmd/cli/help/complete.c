@@ -35,6 +35,7 @@ struct completion {
 	const char *prefix; /* the unfinished word */
 	const char *glued;  /* "--topic=" in front of it, or "" */
 	const char *option; /* whose value it is, or "" */
+	const char *group;  /* for COMPLETE_MEMBER; NULL: the line has none */
 	unsigned first;     /* index of the command's first argument in run->words */
 	bool is_apache;     /* under Apache's name, which takes no verbs */
 };
@@ -120,8 +121,8 @@ static void complete_from_cluster(struct completion *c, enum complete what)
 	if (what == COMPLETE_SUBJECT)
 		complete_subjects(&args, complete_given(c->run, "registry", 0), complete_offer_name,
 				  c);
-	else
-		complete_cluster(what, &args, complete_offer_name, c);
+	else if (what != COMPLETE_MEMBER || c->group)
+		complete_cluster(what, c->group, &args, complete_offer_name, c);
 }
 
 /* The values of a config, separated by '|'; "" if they cannot be listed. */
@@ -215,6 +216,7 @@ static void complete_value(struct completion *c, enum complete what, const char 
 	case COMPLETE_USER:
 	case COMPLETE_PRINCIPAL:
 	case COMPLETE_SUBJECT:
+	case COMPLETE_MEMBER:
 	case COMPLETE_GROUP: complete_from_cluster(c, what); break;
 	case COMPLETE_PROFILE: complete_profiles(complete_offer_name, c); break;
 	case COMPLETE_CONFIG: complete_configs(c); break;
@@ -222,14 +224,6 @@ static void complete_value(struct completion *c, enum complete what, const char 
 	case COMPLETE_REQUEST: complete_requests(c); break;
 	case COMPLETE_NONE: break;
 	}
-}
-
-static void complete_option_value(struct completion *c, const struct opt *o)
-{
-	if (o->offer_values)
-		o->offer_values(&c->run->arena, complete_offer, c);
-	else
-		complete_value(c, o->complete, o->words);
 }
 
 static const struct opt *complete_find(const struct command *command, const char *word, size_t len)
@@ -285,6 +279,30 @@ static void *complete_parse(const struct completion *c, const struct command *co
 	(void)!opt_parse(before, (int)(c->run->word_count - 1 - c->first),
 			 (char **)c->run->words + c->first, args, &ignored);
 	return args;
+}
+
+/* The line's first group, which may be an operand. NULL: it has none. */
+static const char *complete_group(const struct completion *c, const struct command *command)
+{
+	const struct opt *o = opt_find(command->opts, "group", strlen("group"));
+	struct run before;
+	char *args = complete_parse(c, command, &before);
+	const struct opt_list *groups = (void *)(args + o->at);
+	const char *group = groups->count ? arena_strdup(&c->run->arena, groups->items[0]) : NULL;
+
+	arena_fini(&before.arena);
+	return group;
+}
+
+static void complete_option_value(struct completion *c, const struct command *command,
+				  const struct opt *o)
+{
+	if (o->complete == COMPLETE_MEMBER)
+		c->group = complete_group(c, command);
+	if (o->offer_values)
+		o->offer_values(&c->run->arena, complete_offer, c);
+	else
+		complete_value(c, o->complete, o->words);
 }
 
 /* The command, narrowed to the verb on the line if there is one. */
@@ -392,7 +410,7 @@ static void complete_line(struct completion *c, const struct command *command)
 	o = complete_find(narrowed, before, strlen(before));
 	if (o && o->arg && !(o->type == OPT_OPTIONAL && word[0] == '-')) {
 		c->option = o->name;
-		complete_option_value(c, o);
+		complete_option_value(c, command, o);
 		return;
 	}
 	if (word[0] == '-' && word[equals] == '=') {
@@ -401,7 +419,7 @@ static void complete_line(struct completion *c, const struct command *command)
 		c->glued = arena_strndup(&c->run->arena, word, equals + 1);
 		c->prefix = word + equals + 1;
 		if (o && o->arg)
-			complete_option_value(c, o);
+			complete_option_value(c, command, o);
 		return;
 	}
 	if (word[0] == '-') {

@@ -92,6 +92,17 @@ static void lookup_groups(struct lookup *lookup)
 		call_fini(&calls[i]);
 }
 
+static void lookup_members(struct lookup *lookup, const char *group)
+{
+	const struct group_query query = {.types = GROUPS_ALL, .no_retry = true};
+	struct group_view view = {.id = str_of(group)};
+
+	if (admin_groups_read(lookup->client, &query, &view, 1, &lookup->arena, NULL) < 0)
+		return;
+	for (const struct group_member *m = view.members; m < view.members + view.member_count; m++)
+		lookup_offer(lookup, m->instance_id.len > 0 ? m->instance_id : m->id, NULL);
+}
+
 static void lookup_users(struct lookup *lookup, const char *prefix)
 {
 	struct describe_user_scram_credentials_request *request =
@@ -111,8 +122,8 @@ static void lookup_users(struct lookup *lookup, const char *prefix)
 	}
 }
 
-void complete_cluster(enum complete what, const struct cluster_args *args, complete_offer_fn *offer,
-		      void *ctx)
+void complete_cluster(enum complete what, const char *group, const struct cluster_args *args,
+		      complete_offer_fn *offer, void *ctx)
 {
 	struct lookup lookup = {.watchdog.fire = lookup_watch, .offer = offer, .ctx = ctx};
 	struct connection connection;
@@ -128,6 +139,8 @@ void complete_cluster(enum complete what, const struct cluster_args *args, compl
 		lookup_topics(&lookup);
 	else if (what == COMPLETE_GROUP)
 		lookup_groups(&lookup);
+	else if (what == COMPLETE_MEMBER)
+		lookup_members(&lookup, group);
 	else
 		lookup_users(&lookup, what == COMPLETE_PRINCIPAL ? "User:" : "");
 	client_timer_stop(lookup.client, &lookup.watchdog);
