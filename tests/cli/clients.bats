@@ -118,14 +118,16 @@ tables()
 }
 
 @test "clients: kavka's probes are neither errors nor failed logins" {
-	ID=prober as shop doctor -t "$T" || true
-	ID=prober as shop cluster describe || true
-	ID=prober as shop wait --in-sync --timeout 2000 || true
-	ID=prober as shop acls check --group "$T" || true
-	ID=prober as shop acls check --transactional-id "$T" || true
+	ID=prober run -1 as shop doctor -t "$T"
+	out_has "Not authorized to access this topic"
+	ID=prober as shop cluster describe
+	ID=prober run -4 as shop wait --in-sync --timeout 2000
+	ID=prober as shop acls check --group "$T"
+	ID=prober as shop acls check --transactional-id "$T"
 	run "$KAVKA_BIN" doctor -b "$SECURED"
 	out_has "requires SASL"
-	kav_b doctor -t "$T-typo" || true
+	run -1 kav_b doctor -t "$T-typo"
+	out_has "$T-typo"
 	kav_b clients --json | tee /dev/stderr | jq -es 'map(select(.clientId == "kavka-doctor") |
 		.errors + .failedLogins | .[]) == []'
 	# Only the denied lookups of what the user has named remain.
