@@ -3,6 +3,7 @@
 #include "base/err.h"
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/spare.h"
 #include "log/log_int.h"
 #include "wire/old_batch.h"
 
@@ -179,15 +180,17 @@ static int range_damaged(struct log *log, const struct file_range *range, struct
 static void copy_free(struct buf *copy)
 {
 	budget_release(BUDGET_COPIES, copy->size);
-	free(copy);
+	spare_put(copy);
 }
 
 /* A buffer that is charged to the memory budget for as long as it is referenced. */
 static struct buf *copy_new(size_t len)
 {
-	struct buf *copy = buf_new(len);
+	struct buf *copy = spare_take(len);
 
-	budget_charge(BUDGET_COPIES, len);
+	if (!copy)
+		copy = buf_new(len);
+	budget_charge(BUDGET_COPIES, copy->size);
 	copy->release = copy_free;
 	return copy;
 }

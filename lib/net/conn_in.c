@@ -11,6 +11,7 @@
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/spare.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -20,71 +21,12 @@
 #define SHARED_MIN_BYTES (32 * 1024)
 /* The buffer of a frame starts with this much room and doubles. */
 #define FRAME_START_BYTES (16 * 1024)
-/* A frame above this is large: it is received into a spare buffer, if there is one. */
-#define FRAME_LARGE_BYTES (256 * 1024)
-/* Buffers of large frames that a thread keeps, and how large they may be: a producer's requests
- * have up to 1 MiB. */
-#define SPARE_COUNT 4
-#define SPARE_BYTES_MAX (1100 * 1024)
 
 static _Thread_local struct {
 	struct buf *buf;
 	size_t used;		/* bytes before belong to frames that were given out */
 	unsigned conn_count;    /* of this thread: the last one frees the buffers */
-	struct buf *spares[SPARE_COUNT]; /* the smallest first; NULL: none */
 } shared;
-
-/* ---- Buffers of large frames: to map and clear one costs as much as to receive the frame ------
- */
-
-static void spare_free(struct buf *b)
-{
-	if (b)
-		budget_release(BUDGET_CACHES, b->size);
-	free(b);
-}
-
-/* The last reference of one is gone. The smallest makes room for it. */
-static void spare_put(struct buf *b)
-{
-	unsigned at = 0;
-
-	b->release = NULL;
-	if (shared.conn_count == 0 || (shared.spares[0] && shared.spares[0]->size >= b->size) ||
-	    !budget_try_cache(b->size)) {
-		free(b);
-		return;
-	}
-	spare_free(shared.spares[0]);
-	for (; at + 1 < SPARE_COUNT; at++) {
-		if (shared.spares[at + 1] && shared.spares[at + 1]->size >= b->size)
-			break;
-		shared.spares[at] = shared.spares[at + 1];
-	}
-	shared.spares[at] = b;
-}
-
-/* One with room for so many bytes, or NULL. */
-static struct buf *spare_take(size_t size)
-{
-	struct buf *b = shared.spares[SPARE_COUNT - 1];
-
-	if (!b || b->size < size)
-		return NULL;
-	memmove(shared.spares + 1, shared.spares, (SPARE_COUNT - 1) * sizeof(struct buf *));
-	shared.spares[0] = NULL;
-	budget_release(BUDGET_CACHES, b->size);
-	atomic_store_explicit(&b->ref_count, 1, memory_order_relaxed);
-	return b;
-}
-
-static void spares_free(void)
-{
-	for (unsigned i = 0; i < SPARE_COUNT; i++) {
-		spare_free(shared.spares[i]);
-		shared.spares[i] = NULL;
-	}
-}
 
 /* ---- Backlogs -------------------------------------------------------------------------------- */
 
@@ -108,7 +50,8 @@ static struct slice backlog_new(const uint8_t *data, size_t len)
 void conn_in_start(struct conn_impl *ci)
 {
 	(void)ci;
-	shared.conn_count++;
+	if (shared.conn_count++ == 0)
+		spares_add_user();
 }
 
 void conn_in_stop(struct conn_impl *ci)
@@ -121,7 +64,7 @@ void conn_in_stop(struct conn_impl *ci)
 	buf_unref(shared.buf);
 	shared.buf = NULL;
 	shared.used = 0;
-	spares_free();
+	spares_remove_user();
 }
 
 /* ---- Reading --------------------------------------------------------------------------------- */
@@ -194,8 +137,7 @@ static void conn_in_finish(struct conn_impl *ci)
 	struct buf *frame = ci->frame;
 
 	assert(ci->frame_len == ci->frame_size);
-	if (frame->size > FRAME_LARGE_BYTES && frame->size <= SPARE_BYTES_MAX)
-		frame->release = spare_put;
+	frame->release = spare_put;
 	ci->frame = NULL;
 	ci->head_len = 0;
 	conn_in_give(ci, slice_of(frame, 0, ci->frame_size));
@@ -208,8 +150,7 @@ static struct iovec conn_in_room(struct conn_impl *ci)
 		return (struct iovec){0};
 	if (ci->frame_len == ci->frame->size) {
 		size_t size = MIN(ci->frame_size, MAX(FRAME_START_BYTES, 2 * ci->frame->size));
-		struct buf *spare =
-			ci->frame_size > FRAME_LARGE_BYTES ? spare_take(ci->frame_size) : NULL;
+		struct buf *spare = spare_take(ci->frame_size);
 
 		if (spare) {
 			memcpy(spare->data, ci->frame->data, ci->frame_len);
@@ -234,7 +175,7 @@ static void conn_in_keep(struct conn_impl *ci, const uint8_t *data, size_t len)
 		return;
 	ci->frame_len = len - 4;
 	/* A large frame gets no room here, so that conn_in_room() looks for a spare buffer. */
-	ci->frame = buf_new(ci->frame_size > FRAME_LARGE_BYTES
+	ci->frame = buf_new(ci->frame_size > SPARE_BYTES_MIN
 				    ? ci->frame_len
 				    : MIN(ci->frame_size, 2 * ci->frame_len));
 	memcpy(ci->frame->data, data + 4, ci->frame_len);
@@ -334,7 +275,7 @@ static struct iovec conn_in_shared_room(struct conn_impl *ci, size_t frame_room)
 	pos = shared.used + (frame_room ? 0 : ci->head_len);
 	len = shared.buf->size - pos;
 	/* What follows a large frame is the start of another, which would be copied. */
-	if (frame_room && ci->frame_size > FRAME_LARGE_BYTES)
+	if (frame_room && ci->frame_size > SPARE_BYTES_MIN)
 		len = FRAME_START_BYTES;
 	if ((ops->reserve && budget_room(BUDGET_WAITING) == 0) ||
 	    (ops->is_short_of_memory && ops->is_short_of_memory(ci->conn)))

@@ -3,6 +3,7 @@
 #include "log_fixture.h"
 
 #include "base/budget.h"
+#include "base/spare.h"
 #include "log/cleaner.h"
 #include "log/key_map.h"
 #include "log/log_int.h"
@@ -164,6 +165,24 @@ static void test_a_damaged_length_is_not_allocated(void **state UNUSED)
 	assert_int_equal(log_read(f.log, 0, 1, true, INT64_MAX, NULL, &result, NULL), E_CORRUPT);
 }
 
+static void test_a_large_copy_reuses_a_spare_buffer(void **state UNUSED)
+{
+	struct slice bytes;
+
+	budget_init(&(struct budget_options){0});
+	spares_add_user();
+	spare_put(buf_new(SPARE_BYTES_MAX));
+	fixture_open_log(&f);
+	append_ok(&f, (struct batch_spec){.value_len = SPARE_BYTES_MIN});
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(log_read_copy(f.log, 0, 1, INT64_MAX, NULL, &bytes, NULL), 0);
+		assert_int_equal(bytes.len, log_active(f.log)->size_bytes);
+		assert_int_equal(budget_held(BUDGET_COPIES), SPARE_BYTES_MAX);
+		slice_unref(&bytes);
+	}
+	spares_remove_user();
+}
+
 static struct key_hash hash_of(const struct key_map *m, int64_t key)
 {
 	return key_map_hash(m, (struct slice){NULL, (const uint8_t *)&key, sizeof(key)});
@@ -203,6 +222,7 @@ int main(void)
 		TEST(test_a_batch_beyond_the_budget_is_recompressed),
 		TEST(test_a_record_beyond_the_budget_is_refused),
 		TEST(test_a_damaged_length_is_not_allocated),
+		TEST(test_a_large_copy_reuses_a_spare_buffer),
 		TEST(test_a_full_key_map_finds_exactly_its_keys),
 	};
 
