@@ -44,8 +44,9 @@ struct client_row {
 	int64_t active_ms, disconnected_ms, throttled_until_ms;
 	int64_t request_count, bytes_in, bytes_out, throttled_ms, closed_count, splittable_count;
 	int16_t api_key, api_version; /* of the last request */
+	int64_t rejoined_groups;
 	unsigned topic_count;
-	bool has_more_topics, has_acks_zero, has_rejoined;
+	bool has_more_topics, has_acks_zero;
 	struct row_key key;
 	struct row_period current, previous;
 	struct row_software software[ACTIVITY_SOFTWARE_MAX];
@@ -266,8 +267,9 @@ void client_conn_count(struct client_conn *c, const struct client_request *reque
 	row->bytes_out += request->bytes_out;
 	row->splittable_count += request->splittable_count;
 	row->has_acks_zero |= request->has_acks_zero;
-	row->has_rejoined |= c->was_member && request->membership == MEMBERSHIP_REQUESTED;
-	c->was_member |= request->membership == MEMBERSHIP_HELD;
+	if (c->was_member)
+		row->rejoined_groups |= request->new_group;
+	c->was_member |= request->is_of_member;
 	/* The delays of requests that are in flight together overlap. */
 	if (request->throttle_ms > 0) {
 		int64_t from_ms = MAX(request->now_ms, row->throttled_until_ms);
@@ -472,7 +474,7 @@ static struct node_activity_client row_describe(const struct client_row *row,
 		.throttled_ms = row->throttled_ms,
 		.has_more_topics = row->has_more_topics,
 		.has_acks_zero = row->has_acks_zero,
-		.has_rejoined = row->has_rejoined,
+		.rejoined_groups = row->rejoined_groups,
 		.splittable_batches = row->splittable_count,
 	};
 

@@ -36,14 +36,12 @@ struct client_conn {
 	bool was_member;           /* of a group */
 };
 
-enum membership_step { MEMBERSHIP_UNRELATED, MEMBERSHIP_REQUESTED, MEMBERSHIP_HELD };
-
 struct client_request {
 	int64_t now_ms;
 	int64_t bytes_in, bytes_out, throttle_ms, splittable_count;
+	int64_t new_group; /* the activity_group_bit() of the group that it joins as a new member */
 	int16_t api_key, api_version;
-	enum membership_step membership;
-	bool has_acks_zero;
+	bool has_acks_zero, is_of_member;
 };
 
 enum topic_access { TOPIC_ACCESS_WRITE, TOPIC_ACCESS_READ, TOPIC_ACCESS_COUNT };

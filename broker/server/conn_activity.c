@@ -292,23 +292,24 @@ static void note_errors(const struct note *n)
 /* ---- Requests ------------------------------------------------------------------------------- */
 
 /* A new member has no id in the classic protocol, and epoch 0 in the others. */
-static enum membership_step membership_step_of(const struct request *r)
+static void note_membership(const struct request *r, struct client_request *request)
 {
 	const struct join_group_request *join = r->body;
-	const int32_t *epoch;
+	bool is_new;
 
-	if (!r->body)
-		return MEMBERSHIP_UNRELATED;
 	switch (r->api->key) {
-	case API_JOIN_GROUP:
-		return join->member_id.len == 0 ? MEMBERSHIP_REQUESTED : MEMBERSHIP_UNRELATED;
-	case API_SYNC_GROUP: return MEMBERSHIP_HELD;
+	case API_JOIN_GROUP: is_new = join->member_id.len == 0; break;
+	case API_SYNC_GROUP: request->is_of_member = true; return;
 	case API_CONSUMER_GROUP_HEARTBEAT:
 	case API_STREAMS_GROUP_HEARTBEAT:
-		epoch = message_field(r->api->request, r->body, "MemberEpoch");
-		return *epoch == 0 ? MEMBERSHIP_REQUESTED : MEMBERSHIP_HELD;
-	default: return MEMBERSHIP_UNRELATED;
+		is_new = *(int32_t *)message_field(r->api->request, r->body, "MemberEpoch") == 0;
+		request->is_of_member = !is_new;
+		break;
+	default: return;
 	}
+	if (is_new && r->frame.data)
+		request->new_group = activity_group_bit(
+			*(struct str *)message_field(r->api->request, r->body, "GroupId"));
 }
 
 static void note_request(const struct server_request *sr, struct client_conn *client,
@@ -323,10 +324,11 @@ static void note_request(const struct server_request *sr, struct client_conn *cl
 		.splittable_count = r->splittable_count,
 		.api_key = r->api->key,
 		.api_version = r->version,
-		.membership = membership_step_of(r),
 		.has_acks_zero = r->api->key == API_PRODUCE && r->no_response,
 	};
 
+	if (r->body)
+		note_membership(r, &request);
 	/* The length prefix includes the records that are sent from files. */
 	if (sc && sr->is_finished && !r->no_response)
 		request.bytes_out = FRAME_PREFIX_BYTES + (int64_t)be32(sr->out.data);

@@ -187,7 +187,7 @@ static void client_add(struct node_activity_client *to, const struct node_activi
 	to->throttled_ms = MAX(to->throttled_ms, from->throttled_ms);
 	to->splittable_batches += from->splittable_batches;
 	to->has_acks_zero |= from->has_acks_zero;
-	to->has_rejoined |= from->has_rejoined;
+	to->rejoined_groups |= from->rejoined_groups;
 	to->shapes_ms = MAX(to->shapes_ms, from->shapes_ms);
 	for (int32_t i = 0; i < MIN(from->shapes_count, to->shapes_count); i++) {
 		to->shapes[i].count += from->shapes[i].count;

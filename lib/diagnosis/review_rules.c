@@ -142,7 +142,7 @@ static bool member_came_back(const struct facts *facts, const struct membership 
 {
 	const struct node_activity_client *c = client_named(facts, m->client_id);
 
-	return c && c->has_rejoined;
+	return c && (c->rejoined_groups & activity_group_bit(facts->group->view.id));
 }
 
 /* Counts the successive memberships that max.poll.interval.ms ended with their work uncommitted,

@@ -9,6 +9,7 @@
 
 #include "base/arena.h"
 #include "wire/messages.h"
+#include "wire/murmur2.h"
 
 #define ACTIVITY_VERSION 0
 
@@ -39,6 +40,12 @@ enum request_shape {
 	SHAPE_CONNECTION,    /* a closed one; the milliseconds for which it was open */
 	SHAPE_COUNT,
 };
+
+/* A group's bit in a set of groups. Others may have the same. */
+static inline int64_t activity_group_bit(struct str group_id)
+{
+	return (int64_t)1 << murmur2(group_id.data, group_id.len) % 63;
+}
 
 /* Convert between an event's Kind and its identifier in wire/history.h. Unknown: "other". */
 int16_t activity_kind_of(const char *name);

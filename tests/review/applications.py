@@ -156,8 +156,18 @@ def slow_poll_classic(is_flawed):
 
 
 def slow_close(_):
-    """Members that keep polling, and close without a commit just after max.poll.interval.ms."""
+    """Members that keep polling, and close without a commit just after max.poll.interval.ms.
+    Another one with their client id rejoins its own group."""
     write(producer(), "orders", 1)
+    client = consumer("orders", group_id="other", enable_auto_commit=True)
+    list(read(client, 1))
+    client.unsubscribe()
+    while client.assignment():
+        client.poll(0.1)
+    client.subscribe(["orders"])
+    while not client.assignment():
+        client.poll(0.1)
+    client.close()
     for protocol in CONSUMER_PROTOCOL, CLASSIC_PROTOCOL:
         for _ in range(2):
             group = protocol["group_protocol"]
