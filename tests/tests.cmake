@@ -104,17 +104,6 @@ if(rdkafka_FOUND)
 	target_link_libraries(bench_client_rdkafka PRIVATE kavka_bench_measure PkgConfig::rdkafka)
 	add_dependencies(bench bench_client_rdkafka)
 endif()
-# The benchmark of librdkafka's makers, in the documentation of Debian's package.
-set(rdkafka_performance /usr/share/doc/librdkafka-dev/examples/rdkafka_performance.c)
-if(rdkafka_FOUND AND EXISTS ${rdkafka_performance})
-	pkg_get_variable(rdkafka_include rdkafka includedir)
-	add_executable(rdkafka_performance EXCLUDE_FROM_ALL ${rdkafka_performance})
-	target_include_directories(rdkafka_performance PRIVATE tests/bench/rdkafka/src
-		${rdkafka_include}/librdkafka)
-	target_compile_options(rdkafka_performance PRIVATE -w)
-	target_link_libraries(rdkafka_performance PRIVATE PkgConfig::rdkafka)
-	add_dependencies(bench rdkafka_performance)
-endif()
 
 # Clients of the chaos test: run by tests/chaos/run, not by ctest.
 add_executable(chaos_own EXCLUDE_FROM_ALL tests/chaos/own.c tests/chaos/history.c)

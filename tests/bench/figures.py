@@ -5,8 +5,10 @@ import platform
 import subprocess
 from datetime import date
 from pathlib import Path
-from statistics import median
+from statistics import median, quantiles
 
+# With fewer rounds, the quartiles of their ratios cannot tell a lead from noise.
+ROUNDS = 9
 # A figure that is worse than the earlier release's by more than this fraction is a regression.
 TOLERANCE = 0.1
 # From this utilization on, threads mostly wait for a processor, and work is batched as it queues.
@@ -99,19 +101,30 @@ def by_round(over, under):
     return [a / b for a, b in zip(over, under) if b]
 
 
-def ratio_range(results, other):
-    """The lowest and the highest of the rounds' ratios of kavka to another contender."""
+def ratio_quartiles(results, other):
+    """The lower and the upper quartile of the rounds' ratios of kavka to another contender."""
     ratios = by_round(results.get("kavka", []), results.get(other, []))
-    return [min(ratios), max(ratios)] if ratios else None
+    return quantiles(ratios, method="inclusive")[::2] if len(ratios) > 1 else None
+
+
+def is_level(row, other):
+    """Whether the quartiles of the ratio, as they are printed, include 1."""
+    quartiles = row.get("ratio_quartiles", {}).get(other)
+    return bool(quartiles) and rounded(quartiles[0]) <= 1 <= rounded(quartiles[1])
+
+
+def with_quartiles(ratio, row, other):
+    if other not in row.get("ratio_quartiles", {}):
+        return ratio_text(ratio)
+    low, high = map(ratio_text, row["ratio_quartiles"][other])
+    return f"{ratio_text(ratio)} ({low} to {high}){', level' * is_level(row, other)}"
 
 
 def comparison(row, other):
-    """kavka's figure divided by another contender's, and the range over the rounds."""
-    if other not in row["ratio_ranges"]:
+    """kavka's figure divided by another contender's."""
+    if not {"kavka", other} <= row["values"].keys():
         return ""
-    ratio = ratio_text(quotient(row["values"]["kavka"], row["values"][other]))
-    low, high = map(ratio_text, row["ratio_ranges"][other])
-    return ratio if low == high else f"{ratio} ({low} to {high})"
+    return with_quartiles(quotient(row["values"]["kavka"], row["values"][other]), row, other)
 
 
 def is_rate(row):
@@ -148,7 +161,7 @@ class Figures:
     def begin(self, name, about):
         self.sections.append({"name": name, "about": about, "storage": self.storage, "rows": []})
         print(f"\n{name}: {about}\n{'':48}{'Apache':>10}{'kavka':>10}{'baseline':>10}"
-              f" {'':11}{'kavka / Apache':24}of baseline", flush=True)
+              f" {'':11}{'kavka / Apache':28}of baseline", flush=True)
 
     def add(self, title, results, unit, at=None):
         """`results`: each broker's (or client's) figure in each round, by name. A unit that ends in
@@ -158,8 +171,8 @@ class Figures:
             "values": {name: median(values) for name, values in results.items() if values},
             "ranges": {name: [min(values), max(values)] for name, values in results.items()
                        if len(values) > 1},
-            "ratio_ranges": {other: extremes for other in ("apache", "before")
-                             if (extremes := ratio_range(results, other))},
+            "ratio_quartiles": {other: quartiles for other in ("apache", "baseline", "before")
+                                if (quartiles := ratio_quartiles(results, other))},
         }
         for condition in "utilization", "is_level":
             row[condition] = {name: value for name, rounds in results.items()
@@ -178,7 +191,7 @@ class Figures:
             of_baseline = quotient(ours, least) if is_rate(row) else quotient(least, ours)
         unit = row["unit"] + (" (kcat)" if "kcat" in values else "")
         return (f"{row['title']:48}" + "".join(f"{texts.get(name, '-'):>10}" for name in shown)
-                + f" {unit:11}{comparison(row, 'apache'):23} "
+                + f" {unit:11}{comparison(row, 'apache'):27} "
                 + (f"{of_baseline:<12.0%}" if of_baseline else " " * 12)
                 + (f"before: {texts['before']}, ratio {comparison(row, 'before') or '-'}"
                    if "before" in values else "")).rstrip()
@@ -199,13 +212,10 @@ class Figures:
         print(f"\nmore than {TOLERANCE:.0%} worse than before:", *(lines or ["none"]), sep="\n  ")
 
     def save(self, directory, version):
-        """Merges into figures.json, from which the results of other releases and machines are
-        removed. Returns all sections."""
+        """Merges into figures.json, and returns all its sections."""
         path = directory / "figures.json"
         stamp = {"date": str(date.today()), "version": version, "machine": machine()}
-        saved = json.loads(path.read_text()) if path.exists() else {}
-        kept = {name: section for name, section in saved.items()
-                if origin(section) == origin(stamp)}
+        kept = json.loads(path.read_text()) if path.exists() else {}
         for section in self.sections:
             if rows := list(map(without_before, section["rows"])):
                 kept[section["name"]] = {**section, "rows": rows, **stamp}

@@ -1,7 +1,7 @@
 """The tables of docs/performance.md and README.md: selected figures, in readable units.
 
 A page marks the place of a table with `<!-- figures: NAME -->` and `<!-- end of figures -->`.
-A table has one release and one machine, so it is replaced only once all its sections are measured.
+A table has one release and one machine, so it is replaced only once all its sections agree in both.
 """
 
 import argparse
@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pictures
-from figures import LEGEND, SATURATED, Figures, marks, origin, ratio_text, rounded, text
+from figures import LEGEND, SATURATED, Figures, marks, origin, rounded, text, with_quartiles
 
 ROOT = Path(__file__).resolve().parents[2]
 SECONDS = {"ns each": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1.0}
@@ -37,9 +37,14 @@ def steady_rows(label: str, detail: str) -> list[Row]:
 
 
 def codec_rows(codec: str) -> list[Row]:
-    return [Row(f"produce with {codec}", codec, "records produced"),
-            Row("the broker's CPU time per record", codec, "records produced", BROKER_CPU),
+    return [*with_cpu([Row(f"produce with {codec}", codec, "records produced")]),
             Row("consume them", codec, "records consumed")]
+
+
+def with_cpu(rows: list[Row]) -> list[Row]:
+    """Each row is followed by the broker's CPU time for it."""
+    return [each for row in rows for each in (
+        row, Row("the broker's CPU time per record", row.section, row.title, BROKER_CPU))]
 
 
 def catch_up_rows(link: str) -> list[Row]:
@@ -51,8 +56,13 @@ def catch_up_rows(link: str) -> list[Row]:
 MEMORY = Row("resident memory, idle", "start", "resident memory")
 COMMAND = Row("`topics --list`, exec to exit", "cli", "topics --list")
 ONE_TEST = Row("a test with its own broker, from start to cleanup", "one_test", "start, topic")
-LIBRDKAFKA = [Row("librdkafka: produce records of 100 B", "librdkafka", "records produced"),
-              Row("librdkafka: consume them", "librdkafka", "records consumed")]
+LIBRDKAFKA = [
+    Row("librdkafka: produce records of 100 B", "librdkafka", "records produced"),
+    Row("librdkafka: consume them", "librdkafka", "records consumed"),
+    Row("the same with `fetch.queue.backoff.ms=10`", "librdkafka", "with a short backoff"),
+]
+JAVA = [Row("Java: produce records of 100 B", "java", "records produced"),
+        Row("Java: consume them", "java", "records consumed")]
 REPLICATED = Row("three replicas, `acks=all`, produce and consume", "replicated",
                  "records produced and consumed")
 
@@ -71,15 +81,20 @@ TABLES = {
         Row("produce over TLS", "tls", "records produced"),
         Row("consume, 100 partitions", "keyed_100", "records consumed"),
         Row("consume over TLS", "tls", "records consumed"),
-        Row("consume, 16 partitions, cold cache", "catch_up", "records consumed"),
-        REPLICATED, *LIBRDKAFKA,
+        REPLICATED,
+    ],
+    "stock_clients": with_cpu([*LIBRDKAFKA, *JAVA]),
+    "reads": [
+        *with_cpu([Row("consume in a share group", "share", "records consumed in a share group"),
+                   Row("consume from a cold cache", "catch_up", "records consumed")]),
+        Row("a producer's acknowledgement meanwhile, median", "catch_up", "producer's ack p50"),
+        Row("the same, p99", "catch_up", "producer's ack p99"),
     ],
     "cpu": [
         Row("produce, 100 partitions", "keyed_100", "records produced", BROKER_CPU),
         Row("produce over TLS", "tls", "records produced", BROKER_CPU),
         Row("consume, 100 partitions", "keyed_100", "records consumed", BROKER_CPU),
         Row("consume over TLS", "tls", "records consumed", BROKER_CPU),
-        Row("consume, 16 partitions, cold cache", "catch_up", "records consumed", BROKER_CPU),
         Row("three replicas, at each cluster's maximum rate", "replicated", REPLICATED.title,
             NODES_CPU),
         *steady_rows("steady load", NODES_CPU),
@@ -90,8 +105,6 @@ TABLES = {
         Row("the same, p99", "latency", "1000 records/s, ack p99"),
         Row("the same, to a consumer, p99", "latency", "1000 records/s, end to end p99"),
         *steady_rows("steady load, p99", "ack p99"),
-        Row("acknowledgement beside a cold reader, median", "catch_up", "producer's ack p50"),
-        Row("the same, p99", "catch_up", "producer's ack p99"),
         Row("`kill -9` of the leader to the next acknowledgement", "failover",
             "librdkafka, loss of a broker"),
         Row("the same if it is also the active controller", "failover",
@@ -147,7 +160,7 @@ def quantity(value: float, unit: str, extremes: list[float]) -> tuple[str, float
 
 
 def cells(row: Row, figure: dict, is_brief: bool) -> dict[str, str]:
-    """By column title. Brief cells have no range, and leave saturation to the page's text."""
+    """By column title. Brief figures have no range, and leave saturation to the page's text."""
     other, other_title = ("baseline", "compared with") if row.versus else ("apache", "Apache Kafka")
     texts, printed = {}, {}
     for name, value in figure["values"].items():
@@ -159,7 +172,9 @@ def cells(row: Row, figure: dict, is_brief: bool) -> dict[str, str]:
     if row.versus:
         texts[other] += f", {row.versus}"
     line = {"": row.label, "kavka": texts.pop("kavka"), other_title: texts.pop(other, ""),
-            "ratio": ratio_text(printed["kavka"] / printed[other]) if printed.get(other) else ""}
+            "ratio": ""}
+    if printed.get(other):
+        line["ratio"] = with_quartiles(printed["kavka"] / printed[other], figure, other)
     return line if is_brief else line | texts
 
 
@@ -175,7 +190,11 @@ def table(rows: list[Row], sections: dict, is_brief: bool = False) -> str:
 
 
 def missing(name: str, sections: dict) -> set[str]:
-    return {row.section for row in TABLES[name]} - sections.keys()
+    """The table's sections that are absent, or of another origin than its newest one."""
+    needed = {row.section for row in TABLES[name]}
+    found = sorted(needed & sections.keys(),
+                   key=lambda one: (sections[one]["date"], origin(sections[one])))
+    return needed - {one for one in found if origin(sections[one]) == origin(sections[found[-1]])}
 
 
 def with_tables(page: str, sections: dict) -> str:

@@ -9,6 +9,7 @@ import re
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 import connect
 import counts
@@ -17,14 +18,15 @@ import one_test
 from brokers import JVM_OPTS, Apache, Baseline, Broker, Kavka, Nodes, implementation
 from conditions import Meter, Trend
 from figures import Rounds, columns
-from harness import SUPPORT
-from workloads import NEWEST_LIBRDKAFKA, NODE_SETTINGS, Workloads
+from harness import CACHE, SUPPORT
+from workloads import NEWEST_LIBRDKAFKA, NODE_SETTINGS, Topic, Workloads
 
 COUNTED_REQUESTS = 2000
 # Of one CreateTopics request.
 TOPIC_PARTITIONS_MAX = 5000
 # Apache Kafka's start with more takes minutes.
 APACHE_PARTITIONS_MAX = 10000
+STOCK_RECORDS, STOCK_PARTITIONS = 1000000, 6
 # The wrappers of Apache's tools turn the optimizing compiler off, for a quick start.
 OPTIMIZING_JVM = {**os.environ, "KAFKA_OPTS": "-XX:TieredStopAtLevel=4"}
 
@@ -264,61 +266,53 @@ class Bench:
         self.load("1 producer", "megabytes", measure(1))
         self.load("10 producers, in total", "megabytes", measure(10))
 
-    def librdkafka(self):
-        """rdkafka_performance, librdkafka's own benchmark, with records of 100 B."""
-        program = self.options.build / "rdkafka_performance"
-        if not program.exists():
-            print("  not measured: there is no source of it (Debian: librdkafka-dev)")
-            return
-        records = 1000000
-
-        def run(broker, topic, *args):
-            meter = Meter(broker)
-            said = subprocess.run([program, "-b", broker.address, "-t", topic, "-c", str(records),
-                                   "-q", *args], env=NEWEST_LIBRDKAFKA, check=True, text=True,
-                                  capture_output=True).stdout
-            found = re.findall(r"(\d+) msgs/s", said)
-            return {"rate": int(found[-1]), **meter.read()}
-
-        def measure(broker, topic):
-            return {"produced": run(broker, topic, "-P", "-s", "100", "-a", "1"),
-                    "consumed": run(broker, topic, "-C", "-p", "0", "-o", "beginning")}
-
-        self.both_ways(self.rounds(measure), records)
-
-    def both_ways(self, results, records):
-        for way in "produced", "consumed":
-            able = columns({name: rounds for name, rounds in results.items() if way in rounds[0]},
-                           way)
-            self.figures.add(f"records {way}", columns(able, lambda r: r["rate"] / 1000), "1,000/s")
-            self.figures.add("  CPU time of the broker",
-                             columns(able, lambda r: r["cpu"] * 1e9 / records), "ns each")
-
-    def java(self):
-        """Apache's kafka-producer-perf-test and kafka-consumer-perf-test with their default
-        settings and records of 100 B; the baseline knows no consumer groups."""
-        records = 1000000
-
-        def run(broker, tool, *args):
-            meter = Meter(broker)
-            said = subprocess.run([SUPPORT / "apache-bin" / f"kafka-{tool}-perf-test",
-                                   "--bootstrap-server", broker.address, *args],
-                                  env=OPTIMIZING_JVM, check=True, text=True,
-                                  capture_output=True).stdout
-            # The consumer's last column is the rate without the wait for its group.
-            found = re.findall(r"([\d.]+) records/sec" if tool == "producer" else r"([\d.]+)$",
-                               said.strip())
-            return {"rate": float(found[-1]), **meter.read()}
-
-        def measure(broker, topic):
-            result = {"produced": run(broker, "producer", "--topic", topic, "--num-records",
-                                      str(records), "--record-size", "100", "--throughput", "-1")}
-            if broker.name != "baseline":
-                result["consumed"] = run(broker, "consumer", "--topic", topic, "--num-records",
-                                         str(records))
+    def stock_clients(self, parts):
+        """`parts` maps the title of a row to a function of an address and a topic, which returns
+        a rate. They run in that order, on a new topic."""
+        def measure(broker, name):
+            topic = Topic(self.workloads, broker, name, STOCK_PARTITIONS)
+            result = {}
+            for title, run in parts.items():
+                meter = Meter(broker)
+                result[title] = {"rate": run(broker.address, name), **meter.read()}
+                topic.check_stored(STOCK_RECORDS)
             return result
 
-        self.both_ways(self.rounds(measure), records)
+        results = self.rounds(measure, self.workloads.brokers[:-1])
+        for title in parts:
+            part = columns(results, title)
+            self.figures.add(title, columns(part, lambda r: r["rate"] / 1000), "1,000/s")
+            self.figures.add("  CPU time of the broker",
+                             columns(part, lambda r: r["cpu"] * 1e9 / STOCK_RECORDS), "ns each")
+
+    def librdkafka(self):
+        """A Python application on librdkafka with its default configs produces records of 100 B
+        to six partitions, and consumes them in a group."""
+        def client(role, *configs):
+            return lambda address, topic: float(subprocess.check_output(
+                [CACHE / "python/confluent/bin/python", Path(__file__).with_name("stock_client.py"),
+                 role, address, topic, str(STOCK_RECORDS), *configs]))
+
+        self.stock_clients({
+            "records produced": client("produce"),
+            "records consumed": client("consume"),
+            "with a short backoff": client("consume", "fetch.queue.backoff.ms=10")})
+
+    def java(self):
+        """The same with the Java client, in kafka-producer-perf-test and kafka-consumer-perf-test.
+        The latter turns check.crcs off."""
+        def tool(role, rate_pattern, *args):
+            return lambda address, topic: float(re.findall(rate_pattern, subprocess.run(
+                [SUPPORT / "apache-bin" / f"kafka-{role}-perf-test", "--bootstrap-server", address,
+                 "--topic", topic, "--num-records", str(STOCK_RECORDS), *args],
+                env=OPTIMIZING_JVM, check=True, text=True, capture_output=True).stdout)[-1])
+
+        # The consumer's last column is the rate without the wait for its group. Its tool would
+        # raise receive.buffer.bytes.
+        self.stock_clients({
+            "records produced": tool("producer", r"([\d.]+) records/sec", "--record-size", "100",
+                                     "--throughput", "-1"),
+            "records consumed": tool("consumer", r"([\d.]+)$", "--socket-buffer-size", "65536")})
 
     def console(self):
         """A million lines of 100 B from a pipe, then to /dev/null, by each console tool with the

@@ -10,7 +10,7 @@ from unittest import mock
 
 import page
 from conditions import Trend
-from figures import Figures, Rounds, columns
+from figures import Figures, Rounds, columns, comparison
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -24,13 +24,14 @@ def measured(name, results, unit):
     return figures
 
 
-def section(version, utilization=0.5, is_level=True):
+def section(version, utilization=0.5, is_level=True, date="2000-01-01"):
     """The conditions are those of Apache's broker, in one part of a mostly idle round."""
     results = {name: Rounds([{"utilization": 0.1, "part": {"mb": mb, "utilization": busy}}])
                for name, mb, busy in (("kavka", 100, 0.5), ("apache", 200, utilization))}
     results["apache"].is_level = is_level
     figures = measured("name", columns(columns(results, "part"), "mb"), "MB")
-    return {**figures.sections[0], "version": version, "machine": "2 x Z80, Linux 6.1"}
+    return {**figures.sections[0], "date": date, "version": version,
+            "machine": "2 x Z80, Linux 6.1"}
 
 
 def table(**sections):
@@ -61,17 +62,36 @@ class Tables(unittest.TestCase):
 
     def test_a_table_waits_for_all_its_sections(self):
         text = "<!-- figures: start -->\nold\n<!-- end of figures -->"
-        self.assertEqual(page.with_tables(text, {"cli": section("v1")}), text)
+        sections = {"cli": section("v2", date="2001-01-01")}
+        self.assertEqual(page.with_tables(text, sections), text)
+        sections |= {"start": section("v1"), "one_test": section("v1")}
+        self.assertEqual(page.with_tables(text, sections), text)
+        self.assertEqual(page.missing("start", sections), {"start", "one_test"})
 
-    def test_saving_keeps_ranges_and_no_other_release(self):
+    def test_saving_keeps_ranges_and_other_sections_but_not_the_earlier_binary(self):
         results = {"kavka": [900, 1500, 1200], "apache": [2400], "before": [1, 2, 3]}
         with (tempfile.TemporaryDirectory() as directory,
               mock.patch("figures.machine", return_value="2 x Z80")):
-            for name, version in ("a", "v1"), ("b", "v2"), ("c", "v2"):
+            for name, version in ("a", "v1"), ("b", "v1"), ("b", "v2"):
                 sections = measured(name, results, "us").save(Path(directory), version)
-        self.assertEqual(list(sections), ["b", "c"])
+        self.assertEqual([one["version"] for one in sections.values()], ["v1", "v2"])
         self.assertNotIn("before", json.dumps(sections))
-        self.assertIn("| b | 1.20 ms (0.90 to 1.50) | 2.40 ms | 0.50 |", table(**sections))
+        self.assertIn("| b | 1.20 ms (0.90 to 1.50) | 2.40 ms | 0.50 |", table(b=sections["b"]))
+
+
+class Ratios(unittest.TestCase):
+    NOISY = [40, 60, 70, 75, 80, 90, 105, 120, 300]
+    LOSING = [40, 60, 70, 75, 80, 85, 90, 120, 300]
+
+    def row(self, rates, other):
+        return measured("a", {"kavka": rates, other: [100] * 9}, "MB/s").sections[0]["rows"][0]
+
+    def test_a_ratio_is_level_if_its_quartiles_include_1(self):
+        for rates, text in ((self.NOISY, "0.80 (0.70 to 1.05), level"),
+                            (self.LOSING, "0.80 (0.70 to 0.90)")):
+            row = self.row(rates, "apache")
+            self.assertEqual(comparison(row, "apache"), text)
+            self.assertEqual(page.cells(page.Row("", "a", "title"), row, True)["ratio"], text)
 
 
 class WarmUp(unittest.TestCase):

@@ -23,7 +23,8 @@ BACKGROUND_RATE = 20000
 REPLICATED_PARTITIONS, REPLICATED_CLIENTS = 100, 2
 STEADY_RATES = 1000, 10000
 NEWEST_LIBRDKAFKA = {**os.environ, "LD_LIBRARY_PATH": str(CACHE / "librdkafka")}
-SHARE_SETTINGS = ["share.coordinator.state.topic.replication.factor=1",
+GROUP_SETTINGS = ["group.initial.rebalance.delay.ms=0",
+                  "share.coordinator.state.topic.replication.factor=1",
                   "share.coordinator.state.topic.min.isr=1"]
 # Apache Kafka's defaults, where the test cluster has smaller values.
 NODE_SETTINGS = {"num.network.threads": 3, "num.io.threads": 8, "replica.lag.time.max.ms": 30000,
@@ -184,7 +185,7 @@ class Workloads:
         """The baseline is the last."""
         brokers = self.bench.fresh("workloads")
         for broker in brokers[:-1]:
-            broker.settings = [*SHARE_SETTINGS]
+            broker.settings = [*GROUP_SETTINGS]
             broker.listen_tls(self.pem)
         return self.bench.start_all(brokers)
 
