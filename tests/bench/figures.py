@@ -16,8 +16,7 @@ SATURATION = 0.85
 SATURATED, NOT_LEVEL = "†", "‡"
 LEGEND = {
     SATURATED: f"Taken at saturation: the processors were at least {SATURATION:.0%} busy.",
-    NOT_LEVEL: "Apache's broker was not warmed up until its CPU time was level, which can favor "
-               "kavka.",
+    NOT_LEVEL: "Apache's warm-up ended before its CPU time was stable, which can favor kavka.",
 }
 
 

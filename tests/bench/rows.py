@@ -288,10 +288,13 @@ class Bench:
     def librdkafka(self):
         """A Python application on librdkafka with its default configs produces records of 100 B
         to six partitions, and consumes them in a group."""
+        python = CACHE / "python/confluent/bin/python"
+        jobs.require(python.exists(), "run tests/support/peers python-confluent first")
+
         def client(role, *configs):
             return lambda address, topic: float(subprocess.check_output(
-                [CACHE / "python/confluent/bin/python", Path(__file__).with_name("stock_client.py"),
-                 role, address, topic, str(STOCK_RECORDS), *configs]))
+                [python, Path(__file__).with_name("stock_client.py"), role, address, topic,
+                 str(STOCK_RECORDS), *configs]))
 
         self.stock_clients({
             "records produced": client("produce"),
