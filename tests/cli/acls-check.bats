@@ -92,7 +92,8 @@ add()
 	out_has "Write is denied"
 	out_has "min.insync.replicas unknown"
 	NO_COLOR=1 run script -qec "'$KAVKA_BIN' doctor -b $BROKER --timeout 20000 -t $T" /dev/null </dev/null
-	[ "$(grep -c '^INFO' <<<"$output")" = 1 ]
+	# Apache's broker records no errors, which is another finding.
+	[ "$(grep '^INFO' <<<"$output" | grep -vc "the clients' errors")" = 1 ]
 	[[ $(tr -s '\r\n ' ' ' <<<"$output") == *"lacks "*"Write on topic $T; DescribeConfigs on topic $T"* ]]
 	out_has "kavka acls --add --allow-principal User:ANONYMOUS --operation Write --topic $T"
 }
