@@ -483,17 +483,12 @@ static void agent_asked(uv_poll_t *poll, int status, int events)
 
 /* ---- The end ------------------------------------------------------------------------------ */
 
-/* All nodes have ended: so does the agent, and whoever waits for it is told. */
+/* All nodes have ended: so does the agent. `down` is answered last, since its caller may at once
+ * start another agent or bind the lab's ports. */
 static void agent_end(struct agent *a)
 {
 	struct asking *q;
 
-	(void)unlinkat(a->dir_fd, AGENT_SOCKET, 0);
-	LIST_FOREACH (&a->asking, q, struct asking, link) {
-		if (q->is_waiting)
-			(void)!send(q->fd, "ok\n", 3, MSG_NOSIGNAL);
-		asking_end(q);
-	}
 	for (unsigned i = 0; i < ARRAY_LEN(a->signals); i++)
 		uv_close((uv_handle_t *)&a->signals[i], NULL);
 	uv_poll_stop(&a->door);
@@ -504,6 +499,13 @@ static void agent_end(struct agent *a)
 	for (int d = 0; d < DOOR_COUNT; d++)
 		proxy_free(a->proxies[d]);
 	say_info("down");
+	(void)unlinkat(a->dir_fd, AGENT_SOCKET, 0);
+	close(a->lock_fd);
+	LIST_FOREACH (&a->asking, q, struct asking, link) {
+		if (q->is_waiting)
+			(void)!send(q->fd, "ok\n", 3, MSG_NOSIGNAL);
+		asking_end(q);
+	}
 }
 
 static void agent_impatient(uv_timer_t *timer)
@@ -568,9 +570,10 @@ static void agent_signal(uv_signal_t *handle, int number)
 /* The socket. An agent that was killed leaves its file behind, but not its lock. */
 static int agent_listen(struct agent *a, struct err *err)
 {
-	int lock = openat(a->dir_fd, AGENT_LOCK, O_WRONLY | O_CREAT | O_CLOEXEC, 0600), fd;
+	int fd;
 
-	if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) < 0)
+	a->lock_fd = openat(a->dir_fd, AGENT_LOCK, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	if (a->lock_fd < 0 || flock(a->lock_fd, LOCK_EX | LOCK_NB) < 0)
 		return err_sys(err, -errno, "%s", lab_path(&a->lab, AGENT_LOCK));
 	(void)unlinkat(a->dir_fd, AGENT_SOCKET, 0);
 	fd = os_socket(AF_UNIX);

@@ -33,7 +33,7 @@ struct agent {
 	uv_loop_t loop;
 	uv_signal_t signals[3];
 	uv_poll_t door; /* the socket */
-	int door_fd, dir_fd;
+	int door_fd, dir_fd, lock_fd;
 	uv_poll_t lifeline;      /* of a temporary lab: a pipe from `kavka run` */
 	uv_timer_t patience;     /* with nodes that shall end */
 	struct list_node asking; /* connections at the socket */

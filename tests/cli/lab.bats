@@ -413,6 +413,28 @@ both_see_both()
 	kavka profile use lab
 }
 
+@test "lab down: the agent releases its lock and its ports before it answers" {
+	needs_linux "a process that is bound to one processor"
+	lab up 1 --name "$T" --port 0 --no-profile --quiet
+	# On the agent's processor, the answer preempts the agent.
+	python3 - "$XDG_STATE_HOME/kavka/labs/$T" "$(lab ps --name "$T" --json | jq -r .address)" <<-'END'
+		import fcntl, os, socket, struct, sys
+		os.chdir(sys.argv[1])
+		lock, agent, port = open("agent.lock"), socket.socket(socket.AF_UNIX), socket.socket()
+		port.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+		agent.connect("agent.sock")
+		pid, = struct.unpack("i", agent.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 4))
+		for each in 0, pid:
+		    os.sched_setaffinity(each, {min(os.sched_getaffinity(each))})
+		os.setpriority(os.PRIO_PROCESS, pid, 19)
+		agent.sendall(b"down\n")
+		assert agent.recv(3) == b"ok\n"
+		fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+		port.bind(("127.0.0.1", int(sys.argv[2].split(":")[1])))
+	END
+	lab reset --name "$T" --quiet
+}
+
 @test "lab up: reports the node that cannot start, not one that waits for it" {
 	local port
 
