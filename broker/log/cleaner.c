@@ -154,6 +154,39 @@ const struct cleaner_stats *cleaner_get_stats(const struct cleaner *c)
 	return &c->stats;
 }
 
+/* ---- The cleaner offset ---------------------------------------------------------------------- */
+
+int64_t log_highest_cleaner_offset(const struct log *log)
+{
+	return log->is_rewound ? MAX(log->cleaner_offset, log->rewound_offset)
+			       : log->cleaner_offset;
+}
+
+int log_rewind_cleaner(struct log *log, int64_t offset)
+{
+	if (offset >= log->cleaner_offset)
+		return 0;
+	if (log->config->cleanup_compact) {
+		int rc = log_set_flag_file(log, LOG_DIRTY_FILE, true);
+
+		if (rc < 0)
+			return rc;
+		log->rewound_offset = log_highest_cleaner_offset(log);
+		log->is_rewound = true;
+		log->sync.wanted |= SYNC_DIRECTORY;
+	}
+	log->cleaner_offset = offset;
+	return 0;
+}
+
+/* A file that cannot be removed only costs a full round after the next start. */
+static void cleaner_offset_advance(struct log *log, int64_t offset)
+{
+	log->cleaner_offset = offset;
+	if (log->is_rewound && offset >= log->rewound_offset)
+		log->is_rewound = log_set_flag_file(log, LOG_DIRTY_FILE, false) < 0;
+}
+
 /* ---- What wants cleaning --------------------------------------------------------------------- */
 
 static int64_t first_dirty_of(const struct log *log)
@@ -311,7 +344,7 @@ static int step_take_over(struct cleaner *c, enum cleaner_phase before)
 		return log_segment_rename(log, c->out->base_offset, ".cleaned", ".swap");
 	}
 	if (c->phase == CLEANER_OVER) {
-		log->cleaner_offset = c->mapped_end;
+		cleaner_offset_advance(log, c->mapped_end);
 		c->stats.rounds++;
 		say_info("%s: cleaned up to offset %" PRId64, log->name, c->mapped_end);
 		round_end(c);

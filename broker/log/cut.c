@@ -36,7 +36,6 @@ static int ended_at(struct log *log, int64_t offset, unsigned sync_flags, struct
 	log->recovery_point = MIN(log->recovery_point, offset);
 	log->copied_end_offset = MIN(log->copied_end_offset, offset);
 	log->high_watermark = MAX(MIN(log->high_watermark, offset), log->start_offset);
-	log->cleaner_offset = MIN(log->cleaner_offset, log_active(log)->base_offset);
 	log_places_clear(log);
 	log->synced_snapshot_offset = 0;
 	log->epochs.is_unwritten |= epochs_truncate_end(&log->epochs, offset);
@@ -89,13 +88,14 @@ int log_truncate_fully(struct log *log, int64_t offset, struct err *err)
 	rc = remove_snapshots_above(log, -1);
 	if (rc < 0)
 		return log_fail(log, rc, err, "removing producer snapshots");
-	rc = log_segment_create(log, offset);
+	rc = log_rewind_cleaner(log, -1);
+	if (rc == 0)
+		rc = log_segment_create(log, offset);
 	if (rc < 0)
 		return log_fail(log, rc, err, "creating a segment");
 	log->start_offset = offset;
 	log->remote_start_offset = -1;
 	log->recovery_point = offset;
-	log->cleaner_offset = -1;
 	epochs_fini(&log->epochs);
 	log->epochs.is_unwritten = true;
 	log->sync.is_cut_pending = false;
@@ -167,6 +167,8 @@ int log_truncate_to(struct log *log, int64_t offset, struct err *err)
 	if (found < 0)
 		return log_error(log, found, err, "truncating");
 	rc = offset < log->reported_point ? segment_mark(s) : 0;
+	if (rc == 0)
+		rc = log_rewind_cleaner(log, s->base_offset);
 	if (rc < 0)
 		return log_error(log, rc, err, "truncating");
 	rc = remove_start_mark_above(log, offset, err);

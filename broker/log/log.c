@@ -567,6 +567,10 @@ static int open_state(struct log *log, struct err *err)
 	log->cleaner_offset = log->options->cleaner_offset <= log_active(log)->base_offset
 				      ? log->options->cleaner_offset
 				      : -1;
+	if (log->is_rewound && log->config->cleanup_compact) {
+		log->rewound_offset = log->options->cleaner_offset;
+		log->cleaner_offset = -1;
+	}
 	log_set_high_watermark(log, log->options->high_watermark);
 	rc = inventory_update(log);
 	return rc < 0 ? log_fail(log, rc, err, "listing the segments") : 0;
@@ -657,7 +661,7 @@ struct log_options log_reopen_options(const struct log *log)
 		.reported_point = log->reported_point,
 		.log_start_offset = log_stored_start_offset(log),
 		.high_watermark = log->high_watermark,
-		.cleaner_offset = log->cleaner_offset,
+		.cleaner_offset = log_highest_cleaner_offset(log),
 		.first_retention_ms = log->first_retention_ms,
 		.failed = log->failed,
 		.synced = log->synced,

@@ -473,6 +473,7 @@ struct log {
 	bool has_read_error;		/* log_pread() has met an unreadable block */
 	bool is_incomplete;		/* LOG_INCOMPLETE_FILE exists */
 	bool is_short;			/* LOG_SHORT_FILE exists */
+	bool is_rewound;		/* LOG_DIRTY_FILE exists */
 	bool has_inventory;		/* LOG_INVENTORY_FILE exists */
 	int64_t inventory_limit;	/* 1 + the last base offset in it; 0: none is known */
 	bool has_new_files;		/* the directory wants an fsync */
@@ -486,6 +487,7 @@ struct log {
 	int64_t copied_end_offset;	/* tier.h */
 	int64_t reported_point;		/* what the checkpoint file may say of recovery_point */
 	int64_t cleaner_offset;
+	int64_t rewound_offset;		/* the highest void cleaner offset, if is_rewound */
 	int64_t size_bytes;
 	struct epochs epochs;
 	struct producers producers;
@@ -616,11 +618,24 @@ MUST_USE int directory_sync(struct env *env, const char *path);
 /* Removes it, if there is one. -errno. */
 MUST_USE int log_unmark_start(struct log *log);
 
+/* ---- The cleaner offset (cleaner.c) ---------------------------------------------------------- */
+
+/* Lowers it to `offset`, before records below it are replaced. The checkpoint file is written
+ * later, and after a crash its line would hide the new records from the cleaner, so that a value
+ * could outlive its tombstone. LOG_DIRTY_FILE voids the line until the cleaner has passed it again.
+ * -errno. */
+MUST_USE int log_rewind_cleaner(struct log *log, int64_t offset);
+/* The highest that the checkpoint file may have. */
+int64_t log_highest_cleaner_offset(const struct log *log);
+
 /* ---- Lost segments (loss.c) ------------------------------------------------------------------ */
 
 /* Empty files in the partition's directory. Because of the suffix, Kafka removes them at start. */
 #define LOG_INCOMPLETE_FILE "incomplete.deleted"
 #define LOG_SHORT_FILE "short.deleted"
+#define LOG_DIRTY_FILE "dirty.deleted"
+/* Creates or removes one of them. -errno. */
+MUST_USE int log_set_flag_file(struct log *log, const char *name, bool exists);
 /* Before recovery: notes emptied segments as damaged, and creates placeholders for missing ones. */
 MUST_USE int log_find_lost_segments(struct log *log, struct err *err);
 /* Before a log that has lost files is opened again, records the losses that opening could not see:

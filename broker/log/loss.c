@@ -14,8 +14,7 @@
 
 #define SAY_PLACE "broker/log"
 
-/* Creates or removes an empty file in the log's directory. -errno. */
-static int flag_file_set(struct log *log, const char *name, bool exists)
+int log_set_flag_file(struct log *log, const char *name, bool exists)
 {
 	struct env *env = log_env(log);
 	char *path = xasprintf("%s/%s", log->path, name);
@@ -43,7 +42,7 @@ int log_set_incomplete(struct log *log, bool is_incomplete, struct err *err)
 {
 	if (log->is_incomplete == is_incomplete)
 		return 0;
-	int rc = flag_file_set(log, LOG_INCOMPLETE_FILE, is_incomplete);
+	int rc = log_set_flag_file(log, LOG_INCOMPLETE_FILE, is_incomplete);
 
 	if (rc < 0)
 		return log_error(log, rc, err, "updating " LOG_INCOMPLETE_FILE);
@@ -61,7 +60,7 @@ int log_set_short(struct log *log, bool is_short, struct err *err)
 {
 	if (log->is_short == is_short)
 		return 0;
-	int rc = flag_file_set(log, LOG_SHORT_FILE, is_short);
+	int rc = log_set_flag_file(log, LOG_SHORT_FILE, is_short);
 
 	if (rc < 0)
 		return log_error(log, rc, err, "updating " LOG_SHORT_FILE);

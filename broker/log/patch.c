@@ -588,6 +588,9 @@ static int patch_swap(struct patch *patch)
 	/* Before the swap, so that no crash leaves them with a log that looks intact. */
 	if (rc == 0 && patch->are_producers_stale)
 		rc = snapshot_remove(log, base_offset + 1, INT64_MAX);
+	/* The source may have had records that later ones supersede. */
+	if (rc == 0)
+		rc = log_rewind_cleaner(log, base_offset);
 	if (rc < 0)
 		return rc;
 	stray_file_keep(&patch->stray, log);
@@ -606,8 +609,6 @@ static int patch_swap(struct patch *patch)
 	if (rc < 0)
 		return log_fail(log, rc, NULL, "replacing a damaged segment");
 	producers_high_watermark(&log->producers, log->high_watermark);
-	/* The source may have had records that later ones supersede. */
-	log->cleaner_offset = MIN(log->cleaner_offset, base_offset);
 	say_info("%s: repaired segment %" PRId64, log->name, base_offset);
 	log_check(log);
 	return PATCH_DONE;

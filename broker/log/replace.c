@@ -103,7 +103,11 @@ int log_open_replacement(struct log **out, struct log *log, struct err *err)
 
 	if (rc < 0)
 		return rc;
-	rc = log_restart_like(*out, log, err);
+	/* The copy will inherit the line in the checkpoint file. */
+	(*out)->cleaner_offset = log_highest_cleaner_offset(log);
+	rc = log_rewind_cleaner(*out, -1);
+	rc = rc < 0 ? log_error(*out, rc, err, "creating " LOG_DIRTY_FILE)
+		    : log_restart_like(*out, log, err);
 	if (rc < 0) {
 		log_discard_copy(*out);
 		*out = NULL;
@@ -111,8 +115,6 @@ int log_open_replacement(struct log **out, struct log *log, struct err *err)
 	}
 	if (log->cleaner)
 		cleaner_forget(log->cleaner, log);
-	if (log->config->cleanup_compact)
-		log->cleaner_offset = -1;
 	return 0;
 }
 

@@ -12,9 +12,8 @@
 
 #include "log/log.h"
 
-/* Gives an empty copy that begins where the local records of `log` do, and resets the cleaner
- * offset of a compacted `log`, as its checkpoint will not apply to the copy. -ENOSPC: a copy of the
- * same size would not fit beside the disk reserve. */
+/* Gives an empty copy that begins where the local records of `log` do. -ENOSPC: a copy of the same
+ * size would not fit beside the disk reserve. */
 MUST_USE int log_open_replacement(struct log **out, struct log *log, struct err *err);
 /* The same for a stray copy of the records from `offset` on. */
 MUST_USE int log_open_stray(struct log **out, struct log *log, int64_t offset, struct err *err);

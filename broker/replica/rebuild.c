@@ -139,7 +139,6 @@ bool rebuild_can_use(const struct partition *p, int32_t id)
 
 int rebuild_new(struct rebuild **out, struct partition *p, int32_t source_id, struct err *err)
 {
-	const struct replica_options *options = &p->set->options;
 	struct log *copy;
 	int rc = log_open_replacement(&copy, p->log, err);
 
@@ -160,8 +159,6 @@ int rebuild_new(struct rebuild **out, struct partition *p, int32_t source_id, st
 	};
 	say_info("%.*s-%d: rebuilding the replica from broker %d", STR(p->topic), p->index,
 		 source_id);
-	if (options->cleaned)
-		options->cleaned(options->ctx);
 	return 0;
 }
 

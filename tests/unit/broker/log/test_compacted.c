@@ -1,6 +1,7 @@
 /* If these fail, the gaps or the outdated snapshots that compaction leaves mislead recovery or the
  * next round of the cleaner. */
 #include "log/cleaner.h"
+#include "log/replace.h"
 #include "log_fixture.h"
 
 #define PRODUCER 5
@@ -154,6 +155,79 @@ static void test_a_cleaner_offset_beyond_the_log_is_ignored(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+static void put_closed(struct fixture *f, const char *key, int count)
+{
+	append_ok(f, (struct batch_spec){.key = key, .count = count});
+	roll(f);
+}
+
+/* Compacts three records, and returns the line for the checkpoint file. */
+static int64_t open_cleaned(struct fixture *f)
+{
+	fixture_init(f);
+	open_compacted(f);
+	put_closed(f, "a", 3);
+	clean(f);
+	return log_cleaner_offset(f->log);
+}
+
+static void restart_with_line(struct fixture *f, int64_t cleaner_offset)
+{
+	fixture_crash(f);
+	f->options.cleaner_offset = cleaner_offset;
+	fixture_open_log(f);
+}
+
+/* Fills an empty log up to `line` again. The checkpoint file is never updated. */
+static void check_refill_is_cleaned(struct fixture *f, int64_t line)
+{
+	put_closed(f, "b", 1);
+	clean(f);
+	put_closed(f, "b", 2);
+	restart_with_line(f, line);
+	clean(f);
+	assert_int_equal(read_all(f, 0), 1);
+	restart_with_line(f, line);
+	assert_int_equal(log_cleaner_offset(f->log), line);
+	fixture_fini(f);
+}
+
+static void test_a_truncation_voids_the_checkpoint(void **state UNUSED)
+{
+	for (int is_full = 0; is_full <= 1; is_full++) {
+		struct fixture f;
+		int64_t line = open_cleaned(&f);
+
+		assert_int_equal((is_full ? log_truncate_fully : log_truncate_to)(f.log, 0, NULL),
+				 0);
+		check_refill_is_cleaned(&f, line);
+	}
+}
+
+static void test_a_replacement_voids_the_checkpoint(void **state UNUSED)
+{
+	struct fixture f;
+	int64_t line = open_cleaned(&f);
+	struct log *copy;
+
+	assert_int_equal(log_open_replacement(&copy, f.log, NULL), 0);
+	assert_int_equal(log_replace(f.log, copy, NULL), 0);
+	f.log = copy;
+	check_refill_is_cleaned(&f, line);
+}
+
+static void test_a_truncation_of_dirty_records_keeps_the_checkpoint(void **state UNUSED)
+{
+	struct fixture f;
+	int64_t line = open_cleaned(&f);
+
+	put_closed(&f, "b", 2);
+	assert_int_equal(log_truncate_to(f.log, line, NULL), 0);
+	restart_with_line(&f, line);
+	assert_int_equal(log_cleaner_offset(f.log), line);
+	fixture_fini(&f);
+}
+
 static void test_the_compaction_lag_holds_without_timestamps(void **state UNUSED)
 {
 	struct fixture f;
@@ -238,6 +312,9 @@ int main(void)
 		cmocka_unit_test(test_an_interrupted_index_rebuild_keeps_later_segments),
 		cmocka_unit_test(test_a_gap_at_the_end_of_a_segment_is_not_dirty),
 		cmocka_unit_test(test_a_cleaner_offset_beyond_the_log_is_ignored),
+		cmocka_unit_test(test_a_truncation_voids_the_checkpoint),
+		cmocka_unit_test(test_a_replacement_voids_the_checkpoint),
+		cmocka_unit_test(test_a_truncation_of_dirty_records_keeps_the_checkpoint),
 		cmocka_unit_test(test_the_compaction_lag_holds_without_timestamps),
 		cmocka_unit_test(test_the_max_compaction_lag_forces_a_round),
 		cmocka_unit_test(test_a_large_segment_is_cleaned),
