@@ -164,19 +164,31 @@ int64_t log_highest_cleaner_offset(const struct log *log)
 
 int log_rewind_cleaner(struct log *log, int64_t offset)
 {
+	int rc;
+
 	if (offset >= log->cleaner_offset)
 		return 0;
-	if (log->config->cleanup_compact) {
-		int rc = log_set_flag_file(log, LOG_DIRTY_FILE, true);
-
-		if (rc < 0)
-			return rc;
-		log->rewound_offset = log_highest_cleaner_offset(log);
-		log->is_rewound = true;
-		log->sync.wanted |= SYNC_DIRECTORY;
-	}
+	rc = log_set_flag_file(log, LOG_DIRTY_FILE, true);
+	if (rc < 0)
+		return rc;
+	log->rewound_offset = log_highest_cleaner_offset(log);
+	log->is_rewound = true;
 	log->cleaner_offset = offset;
+	log->sync.wanted |= SYNC_DIRECTORY;
 	return 0;
+}
+
+/* A log that is no longer compacted keeps even a void line, which explains its gaps. */
+void log_load_cleaner_offset(struct log *log, int64_t offset)
+{
+	/* The log may have lost its end, or the line be that of a deleted topic. */
+	bool is_too_high = offset > log_active(log)->base_offset;
+
+	log->cleaner_offset = log->rewound_offset = offset;
+	if (is_too_high)
+		(void)!log_rewind_cleaner(log, -1); /* a full disk must not prevent opening */
+	if (is_too_high || (log->is_rewound && log->config->cleanup_compact))
+		log->cleaner_offset = -1;
 }
 
 /* A file that cannot be removed only costs a full round after the next start. */

@@ -563,14 +563,7 @@ static int open_state(struct log *log, struct err *err)
 				      ? log->end_offset
 				      : MIN(log->options->recovery_point, log->end_offset);
 	log->reported_point = MAX(log->options->recovery_point, log->options->reported_point);
-	/* The line may predate a truncation, or be that of a deleted topic. */
-	log->cleaner_offset = log->options->cleaner_offset <= log_active(log)->base_offset
-				      ? log->options->cleaner_offset
-				      : -1;
-	if (log->is_rewound && log->config->cleanup_compact) {
-		log->rewound_offset = log->options->cleaner_offset;
-		log->cleaner_offset = -1;
-	}
+	log_load_cleaner_offset(log, log->options->cleaner_offset);
 	log_set_high_watermark(log, log->options->high_watermark);
 	rc = inventory_update(log);
 	return rc < 0 ? log_fail(log, rc, err, "listing the segments") : 0;
@@ -786,6 +779,8 @@ void log_configure(struct log *log, const struct topic_config *config)
 	int64_t jitter_ms = MIN(config->segment_jitter_ms, config->segment_ms);
 	uint64_t random = 0;
 
+	if (log->is_rewound && config->cleanup_compact && !log->config->cleanup_compact)
+		log->cleaner_offset = -1; /* see log_load_cleaner_offset() */
 	log_take_config(log, config);
 	log->roll_jitter_ms = 0;
 	if (jitter_ms > 0) {

@@ -625,6 +625,8 @@ MUST_USE int log_unmark_start(struct log *log);
  * could outlive its tombstone. LOG_DIRTY_FILE voids the line until the cleaner has passed it again.
  * -errno. */
 MUST_USE int log_rewind_cleaner(struct log *log, int64_t offset);
+/* Takes the line of the checkpoint file, once the segments are loaded. */
+void log_load_cleaner_offset(struct log *log, int64_t offset);
 /* The highest that the checkpoint file may have. */
 int64_t log_highest_cleaner_offset(const struct log *log);
 

@@ -216,6 +216,34 @@ static void test_a_replacement_voids_the_checkpoint(void **state UNUSED)
 	check_refill_is_cleaned(&f, line);
 }
 
+static void test_a_log_that_is_found_shorter_voids_the_checkpoint(void **state UNUSED)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	f.options.cleaner_offset = 3;
+	open_compacted(&f);
+	check_refill_is_cleaned(&f, 3);
+}
+
+static void test_the_checkpoint_stays_void_while_compaction_is_off(void **state UNUSED)
+{
+	struct fixture f;
+	int64_t line = open_cleaned(&f);
+	struct topic_config compacted = f.config;
+
+	f.config.cleanup_compact = false;
+	restart_with_line(&f, line);
+	assert_int_equal(log_truncate_to(f.log, 0, NULL), 0);
+	put_closed(&f, "b", 3);
+	restart_with_line(&f, line);
+	assert_int_equal(log_cleaner_offset(f.log), line);
+	log_configure(f.log, &compacted);
+	clean(&f);
+	assert_int_equal(read_all(&f, 0), 1);
+	fixture_fini(&f);
+}
+
 static void test_a_truncation_of_dirty_records_keeps_the_checkpoint(void **state UNUSED)
 {
 	struct fixture f;
@@ -314,6 +342,8 @@ int main(void)
 		cmocka_unit_test(test_a_cleaner_offset_beyond_the_log_is_ignored),
 		cmocka_unit_test(test_a_truncation_voids_the_checkpoint),
 		cmocka_unit_test(test_a_replacement_voids_the_checkpoint),
+		cmocka_unit_test(test_a_log_that_is_found_shorter_voids_the_checkpoint),
+		cmocka_unit_test(test_the_checkpoint_stays_void_while_compaction_is_off),
 		cmocka_unit_test(test_a_truncation_of_dirty_records_keeps_the_checkpoint),
 		cmocka_unit_test(test_the_compaction_lag_holds_without_timestamps),
 		cmocka_unit_test(test_the_max_compaction_lag_forces_a_round),
