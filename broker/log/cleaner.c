@@ -178,7 +178,7 @@ int log_rewind_cleaner(struct log *log, int64_t offset)
 	return 0;
 }
 
-/* A log that is no longer compacted keeps even a void line, which explains its gaps. */
+/* A log that is no longer compacted keeps a void line that fits it, to explain its gaps. */
 void log_load_cleaner_offset(struct log *log, int64_t offset)
 {
 	/* The log may have lost its end, or the line be that of a deleted topic. */

@@ -779,8 +779,11 @@ void log_configure(struct log *log, const struct topic_config *config)
 	int64_t jitter_ms = MIN(config->segment_jitter_ms, config->segment_ms);
 	uint64_t random = 0;
 
-	if (log->is_rewound && config->cleanup_compact && !log->config->cleanup_compact)
-		log->cleaner_offset = -1; /* see log_load_cleaner_offset() */
+	/* See log_load_cleaner_offset(). */
+	if (log->is_rewound && config->cleanup_compact != log->config->cleanup_compact) {
+		log->rewound_offset = log_highest_cleaner_offset(log);
+		log->cleaner_offset = config->cleanup_compact ? -1 : log->rewound_offset;
+	}
 	log_take_config(log, config);
 	log->roll_jitter_ms = 0;
 	if (jitter_ms > 0) {

@@ -239,6 +239,9 @@ static void test_the_checkpoint_stays_void_while_compaction_is_off(void **state 
 	restart_with_line(&f, line);
 	assert_int_equal(log_cleaner_offset(f.log), line);
 	log_configure(f.log, &compacted);
+	log_configure(f.log, &f.config);
+	assert_int_equal(log_cleaner_offset(f.log), line);
+	log_configure(f.log, &compacted);
 	clean(&f);
 	assert_int_equal(read_all(&f, 0), 1);
 	fixture_fini(&f);
