@@ -780,9 +780,12 @@ void log_configure(struct log *log, const struct topic_config *config)
 	uint64_t random = 0;
 
 	/* See log_load_cleaner_offset(). */
-	if (log->is_rewound && config->cleanup_compact != log->config->cleanup_compact) {
+	if (log->is_rewound && !log->is_offline &&
+	    config->cleanup_compact != log->config->cleanup_compact) {
 		log->rewound_offset = log_highest_cleaner_offset(log);
-		log->cleaner_offset = config->cleanup_compact ? -1 : log->rewound_offset;
+		log->cleaner_offset = MIN(log->rewound_offset, log_active(log)->base_offset);
+		if (config->cleanup_compact)
+			log->cleaner_offset = -1;
 	}
 	log_take_config(log, config);
 	log->roll_jitter_ms = 0;

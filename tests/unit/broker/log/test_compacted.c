@@ -247,6 +247,24 @@ static void test_the_checkpoint_stays_void_while_compaction_is_off(void **state 
 	fixture_fini(&f);
 }
 
+/* The next start would drop a line beyond the log, and take the gaps below it for losses. */
+static void test_a_line_that_is_restored_fits_the_log(void **state UNUSED)
+{
+	struct fixture f;
+	int64_t line = open_cleaned(&f);
+
+	put_large(&f, "b");
+	roll(&f);
+	put_large(&f, "c");
+	roll(&f);
+	clean(&f);
+	assert_int_equal(log_truncate_to(f.log, line + 1, NULL), 0);
+	f.config.cleanup_compact = false;
+	log_configure(f.log, &f.config);
+	assert_int_equal(log_cleaner_offset(f.log), log_active_base_offset(f.log));
+	fixture_fini(&f);
+}
+
 static void test_a_truncation_of_dirty_records_keeps_the_checkpoint(void **state UNUSED)
 {
 	struct fixture f;
@@ -347,6 +365,7 @@ int main(void)
 		cmocka_unit_test(test_a_replacement_voids_the_checkpoint),
 		cmocka_unit_test(test_a_log_that_is_found_shorter_voids_the_checkpoint),
 		cmocka_unit_test(test_the_checkpoint_stays_void_while_compaction_is_off),
+		cmocka_unit_test(test_a_line_that_is_restored_fits_the_log),
 		cmocka_unit_test(test_a_truncation_of_dirty_records_keeps_the_checkpoint),
 		cmocka_unit_test(test_the_compaction_lag_holds_without_timestamps),
 		cmocka_unit_test(test_the_max_compaction_lag_forces_a_round),
