@@ -3,12 +3,6 @@
 pkg_check_modules(cmocka REQUIRED IMPORTED_TARGET cmocka)
 pkg_check_modules(openssl REQUIRED IMPORTED_TARGET openssl)
 
-# Only to end a hang. Some property tests take minutes under the thread sanitizer.
-set(unit_timeout_s 300)
-if(KAVKA_SANITIZE)
-	set(unit_timeout_s 1800)
-endif()
-
 # The libraries of a test, from its path below tests/. A test outside these folders fails the build.
 function(kavka_test_libraries name result)
 	if(name MATCHES "^unit/lib/format/")
@@ -49,7 +43,6 @@ foreach(source ${test_sources})
 	target_link_libraries(${target} PRIVATE ${libraries} PkgConfig::cmocka)
 	target_compile_definitions(${target} PRIVATE TESTS_DIR="${CMAKE_SOURCE_DIR}/tests")
 	add_test(NAME ${test_name} COMMAND ${target})
-	set_tests_properties(${test_name} PROPERTIES TIMEOUT ${unit_timeout_s})
 endforeach()
 
 target_link_options(unit_lib_base_test_subprocess PRIVATE LINKER:--wrap=syscall,--wrap=prctl)
@@ -142,8 +135,7 @@ add_executable(rights_check tests/interop/rights/check.c)
 target_link_libraries(rights_check PRIVATE kavka_client)
 add_test(NAME interop.rights
 	COMMAND ${CMAKE_SOURCE_DIR}/tests/interop/rights/run $<TARGET_FILE:rights_check>)
-set_tests_properties(interop.rights PROPERTIES TIMEOUT 300
-	ENVIRONMENT KAVKA_BUILD=${CMAKE_BINARY_DIR})
+set_tests_properties(interop.rights PROPERTIES ENVIRONMENT KAVKA_BUILD=${CMAKE_BINARY_DIR})
 
 # Object stores and tiered segments, for tests/interop/s3.
 add_executable(object_client EXCLUDE_FROM_ALL tests/interop/s3/client.c)
@@ -181,4 +173,12 @@ add_test(NAME sim.quorum COMMAND sim_quorum --seeds 40 --seconds 30)
 add_test(NAME sim.cluster COMMAND sim_cluster --seeds 20)
 add_test(NAME sim.share COMMAND ${CMAKE_BINARY_DIR}/sim_share --seeds 20)
 add_test(NAME sim.tiered COMMAND ${CMAKE_BINARY_DIR}/sim_tiered --seeds 15)
+
+# Only to end a hang and name its test. Some property tests take minutes under the thread sanitizer.
+set(timeout_s 300)
+if(KAVKA_SANITIZE)
+	set(timeout_s 1800)
+endif()
+get_directory_property(test_names TESTS)
+set_tests_properties(${test_names} PROPERTIES TIMEOUT ${timeout_s})
 set_tests_properties(sim.quorum sim.cluster sim.share sim.tiered PROPERTIES TIMEOUT 1800)

@@ -158,11 +158,9 @@ show_repeat()
 	done
 }
 
-# watch_silence PID SECONDS LOG: makes `timeout` expire once LOG has not changed for SECONDS. Also
-# forwards Ctrl-C, which does not reach the process group of `timeout`.
+# watch_silence PID SECONDS LOG: makes `timeout` expire once LOG has not changed for SECONDS.
 watch_silence()
 {
-	trap 'kill -INT "$1"; exit' INT
 	while sleep 2 && kill -0 "$1"; do
 		if [ $((EPOCHSECONDS - $(stat -c %Y "$3"))) -gt "$2" ]; then
 			kill -ALRM "$1"
@@ -171,12 +169,21 @@ watch_silence()
 	done
 }
 
+# forward_interrupt PID COMMAND...: while COMMAND runs, forwards Ctrl-C, which does not reach the
+# process group of `timeout`. It only waits: bash can miss a trap during a command substitution.
+forward_interrupt()
+{
+	trap 'kill -INT "$1"; exit' INT
+	"${@:2}" &
+	wait
+}
+
 # run_watched SECONDS LOG COMMAND...: exits with 124 if it was terminated for its silence.
 run_watched()
 (
 	local pid=$BASHPID
 
-	watch_silence "$pid" "$1" "$2" &>/dev/null &
+	forward_interrupt "$pid" watch_silence "$pid" "$1" "$2" &>/dev/null &
 	exec timeout --kill-after=10 0 "${@:3}" </dev/null
 )
 
