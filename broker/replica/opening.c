@@ -149,6 +149,7 @@ static void opened_replace(struct opened *o)
 	found_set_aside(o->p);
 	if (o->options.was_clean) /* or else partition.metadata is damaged */
 		o->missing_end_offset = o->options.high_watermark;
+	fresh.cleaner_offset = o->options.cleaner_offset; /* the empty log voids it */
 	fresh.topic_id = o->options.topic_id;
 	fresh.failed = o->options.failed;
 	fresh.synced = o->options.synced;

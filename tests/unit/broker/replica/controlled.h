@@ -6,6 +6,8 @@
 #include "metadata/features.h"
 #include "unit/broker/replica/world.h"
 
+#include <inttypes.h>
+
 #define TOPIC_ID world_id(1)
 
 static inline int no_fsync(struct env *env UNUSED, int fd UNUSED)
@@ -76,6 +78,18 @@ static inline void pass_seconds(struct world *w, int count)
 		replica_set_tick(w->set);
 		while (w->dir_chosen_count > 0 && replica(w))
 			controller_answer(w);
+	}
+}
+
+/* In every log directory, for the next start. The world itself never updates that file. */
+static inline void write_cleaner_checkpoint(struct world *w, int64_t offset)
+{
+	const char *text = arena_printf(&w->arena, "0\n1\nt 0 %" PRId64 "\n", offset);
+
+	for (unsigned i = 0; i < w->dir_count; i++) {
+		char *path = arena_printf(&w->arena, "%s/cleaner-offset-checkpoint", w->paths[i]);
+
+		assert_int_equal(env_write_file(&w->env, path, text, strlen(text)), 0);
 	}
 }
 

@@ -17,12 +17,17 @@ static int setup(void **state)
 	return world_setup(state, 2);
 }
 
-static void create(struct world *w, int replica_count)
+static void compacted_topic(struct world *w, int replica_count)
 {
 	controlled_topic(w, replica_count);
 	world_topic_config(w, "t", "cleanup.policy", "compact");
 	world_topic_config(w, "t", "delete.retention.ms", "1000");
 	world_topic_config(w, "t", "min.cleanable.dirty.ratio", "0");
+}
+
+static void create(struct world *w, int replica_count)
+{
+	compacted_topic(w, replica_count);
 	world_apply(w);
 	pass_seconds(w, 1);
 }
@@ -106,6 +111,25 @@ static void test_a_slow_move_misses_no_tombstone(void **state)
 	assert_true(has_value(replica(w)->log, 'b'));
 	pass_seconds(w, 17);
 	assert_true(log_cleaner_offset(replica(w)->log) > 0);
+}
+
+static void test_the_checkpoint_of_a_deleted_topic_hides_no_record(void **state)
+{
+	struct world *w = *state;
+
+	world_topic(w, "t", world_id(2));
+	world_partition(w, world_id(2), 0, WORLD_NODE, 1);
+	world_apply(w);
+	world_stop(w, true);
+	write_cleaner_checkpoint(w, 1);
+	world_remove_topic(w, world_id(2));
+	compacted_topic(w, 1);
+	world_start(w);
+	pass_seconds(w, 1);
+	put(w, "a", "deleted");
+	world_stop(w, false);
+	world_start(w);
+	assert_int_equal(log_cleaner_offset(replica(w)->log), -1);
 }
 
 static bool has_batch_at(struct world *w, int64_t offset)
@@ -229,6 +253,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_a_slow_move_misses_no_tombstone),
+		TEST(test_the_checkpoint_of_a_deleted_topic_hides_no_record),
 		TEST(test_markers_wait_for_every_replica),
 		TEST(test_a_log_that_ends_in_a_gap_moves),
 		TEST(test_a_log_that_is_only_a_gap_moves),

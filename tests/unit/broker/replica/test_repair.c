@@ -741,6 +741,18 @@ static void test_a_patch_is_safe_while_no_tombstone_has_expired(void **state UNU
 	expect_repair("r_rr");
 }
 
+static void test_a_patch_voids_the_cleaner_checkpoint(void **state UNUSED)
+{
+	be_alone_in_isr();
+	write_cleaner_checkpoint(self, 3);
+	start_compacted("rrr|r", "rrr|r", "rrr|r");
+	assert_int_equal(log_cleaner_offset(replica(self)->log), 3);
+	assert_false(attempt().is_damaged);
+	assert_int_equal(log_cleaner_offset(replica(self)->log), 0);
+	restart(false);
+	assert_int_equal(log_cleaner_offset(replica(self)->log), -1);
+}
+
 static void test_the_gaps_of_a_formerly_compacted_log_are_not_lost(void **state UNUSED)
 {
 	write_logs("r_r_r|r");
@@ -1227,6 +1239,7 @@ int main(void)
 		TEST(test_a_damaged_source_costs_no_record),
 		TEST(test_an_unsafe_patch_waits_for_an_in_sync_source),
 		TEST(test_a_patch_is_safe_while_no_tombstone_has_expired),
+		TEST(test_a_patch_voids_the_cleaner_checkpoint),
 		TEST(test_the_gaps_of_a_formerly_compacted_log_are_not_lost),
 		TEST(test_a_tiered_follower_keeps_its_remote_records),
 		TEST(test_a_rebuild_leaves_the_disk_reserve_alone),
