@@ -178,23 +178,30 @@ int log_rewind_cleaner(struct log *log, int64_t offset)
 	return 0;
 }
 
-/* A log that is no longer compacted keeps a void line that fits it, to explain its gaps. */
 void log_load_cleaner_offset(struct log *log, int64_t offset)
 {
 	/* The log may have lost its end, or the line be that of a deleted topic. */
 	bool is_too_high = offset > log_active(log)->base_offset;
 
 	log->cleaner_offset = log->rewound_offset = offset;
-	if (is_too_high)
+	log->is_all_dirty = log->is_rewound;
+	if (is_too_high) {
 		(void)!log_rewind_cleaner(log, -1); /* a full disk must not prevent opening */
-	if (is_too_high || (log->is_rewound && log->config->cleanup_compact))
 		log->cleaner_offset = -1;
+	}
+}
+
+/* A log that is no longer compacted keeps even a void line, which explains its gaps. */
+int64_t log_cleaner_offset(const struct log *log)
+{
+	return log->is_all_dirty && log->config->cleanup_compact ? -1 : log->cleaner_offset;
 }
 
 /* A file that cannot be removed only costs a full round after the next start. */
 static void cleaner_offset_advance(struct log *log, int64_t offset)
 {
 	log->cleaner_offset = offset;
+	log->is_all_dirty = false;
 	if (log->is_rewound && offset >= log->rewound_offset)
 		log->is_rewound = log_set_flag_file(log, LOG_DIRTY_FILE, false) < 0;
 }
@@ -203,7 +210,7 @@ static void cleaner_offset_advance(struct log *log, int64_t offset)
 
 static int64_t first_dirty_of(const struct log *log)
 {
-	int64_t offset = log->cleaner_offset;
+	int64_t offset = log->is_all_dirty ? -1 : log->cleaner_offset;
 
 	return offset < log->start_offset || offset > log->end_offset ? log->start_offset : offset;
 }

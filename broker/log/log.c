@@ -779,14 +779,6 @@ void log_configure(struct log *log, const struct topic_config *config)
 	int64_t jitter_ms = MIN(config->segment_jitter_ms, config->segment_ms);
 	uint64_t random = 0;
 
-	/* See log_load_cleaner_offset(). */
-	if (log->is_rewound && !log->is_offline &&
-	    config->cleanup_compact != log->config->cleanup_compact) {
-		log->rewound_offset = log_highest_cleaner_offset(log);
-		log->cleaner_offset = MIN(log->rewound_offset, log_active(log)->base_offset);
-		if (config->cleanup_compact)
-			log->cleaner_offset = -1;
-	}
 	log_take_config(log, config);
 	log->roll_jitter_ms = 0;
 	if (jitter_ms > 0) {
@@ -886,11 +878,6 @@ bool log_set_high_watermark(struct log *log, int64_t offset)
 	log->high_watermark = MAX(MIN(offset, log->end_offset), log->start_offset);
 	producers_high_watermark(&log->producers, log->high_watermark);
 	return log->high_watermark != before || log_last_stable_offset(log) != stable_before;
-}
-
-int64_t log_cleaner_offset(const struct log *log)
-{
-	return log->cleaner_offset;
 }
 
 int64_t log_size_bytes(const struct log *log)

@@ -474,6 +474,7 @@ struct log {
 	bool is_incomplete;		/* LOG_INCOMPLETE_FILE exists */
 	bool is_short;			/* LOG_SHORT_FILE exists */
 	bool is_rewound;		/* LOG_DIRTY_FILE exists */
+	bool is_all_dirty;		/* it voided cleaner_offset when the log was opened */
 	bool has_inventory;		/* LOG_INVENTORY_FILE exists */
 	int64_t inventory_limit;	/* 1 + the last base offset in it; 0: none is known */
 	bool has_new_files;		/* the directory wants an fsync */

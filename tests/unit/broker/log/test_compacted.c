@@ -247,8 +247,8 @@ static void test_the_checkpoint_stays_void_while_compaction_is_off(void **state 
 	fixture_fini(&f);
 }
 
-/* The next start would drop a line beyond the log, and take the gaps below it for losses. */
-static void test_a_line_that_is_restored_fits_the_log(void **state UNUSED)
+/* Without the line, the next start would take gaps for losses. */
+static void test_a_formerly_compacted_log_keeps_its_lowered_line(void **state UNUSED)
 {
 	struct fixture f;
 	int64_t line = open_cleaned(&f);
@@ -262,6 +262,21 @@ static void test_a_line_that_is_restored_fits_the_log(void **state UNUSED)
 	f.config.cleanup_compact = false;
 	log_configure(f.log, &f.config);
 	assert_int_equal(log_cleaner_offset(f.log), log_active_base_offset(f.log));
+	restart_with_line(&f, log_cleaner_offset(f.log));
+	assert_int_equal(log_cleaner_offset(f.log), log_active_base_offset(f.log));
+	fixture_fini(&f);
+}
+
+/* Apache Kafka does not know the marker, and would trust the line. */
+static void test_a_dropped_line_does_not_return_as_the_log_grows(void **state UNUSED)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	f.options.cleaner_offset = 3;
+	fixture_open_log(&f);
+	put_closed(&f, "a", 3);
+	assert_int_equal(log_cleaner_offset(f.log), -1);
 	fixture_fini(&f);
 }
 
@@ -365,7 +380,8 @@ int main(void)
 		cmocka_unit_test(test_a_replacement_voids_the_checkpoint),
 		cmocka_unit_test(test_a_log_that_is_found_shorter_voids_the_checkpoint),
 		cmocka_unit_test(test_the_checkpoint_stays_void_while_compaction_is_off),
-		cmocka_unit_test(test_a_line_that_is_restored_fits_the_log),
+		cmocka_unit_test(test_a_formerly_compacted_log_keeps_its_lowered_line),
+		cmocka_unit_test(test_a_dropped_line_does_not_return_as_the_log_grows),
 		cmocka_unit_test(test_a_truncation_of_dirty_records_keeps_the_checkpoint),
 		cmocka_unit_test(test_the_compaction_lag_holds_without_timestamps),
 		cmocka_unit_test(test_the_max_compaction_lag_forces_a_round),
