@@ -443,10 +443,12 @@ static void keys_update(struct state *s, const json_t *key, struct slice bytes, 
 	free(id);
 }
 
+/* Jansson skips an unescaped NUL after a number, but keys are written back as C strings. */
 static json_t *json_of_slice(struct slice text)
 {
-	return text.data ? json_loadb((const char *)text.data, text.len, JSON_ALLOW_NUL, NULL)
-			 : NULL;
+	if (!text.data || memchr(text.data, '\0', text.len))
+		return NULL;
+	return json_loadb((const char *)text.data, text.len, JSON_ALLOW_NUL, NULL);
 }
 
 int state_apply(struct state *s, struct slice key, struct slice value, struct err *err)

@@ -297,11 +297,25 @@ static int setup(void **state UNUSED)
 	return openssl_load(NULL);
 }
 
+/* The registry could not write its tombstone. */
+static void test_a_key_with_an_unescaped_nul_is_skipped(void **state UNUSED)
+{
+	static const char text[] = "{\"keytype\":\"CONFIG\",\"subject\":\"a\",\"magic\":0\0}";
+	struct slice key = {.data = (const uint8_t *)text, .len = sizeof(text) - 1};
+	struct topic t;
+
+	topic_init(&t);
+	assert_int_equal(state_apply(&t.state, key, slice_of_text("{}"), NULL), E_MALFORMED);
+	assert_int_equal(json_object_size(t.state.configs), 0);
+	topic_fini(&t);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_fresh_topic_survives_compaction),
 		cmocka_unit_test(test_taken_over_topic_survives_compaction),
+		cmocka_unit_test(test_a_key_with_an_unescaped_nul_is_skipped),
 	};
 
 	return cmocka_run_group_tests(tests, setup, NULL);
