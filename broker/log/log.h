@@ -231,7 +231,7 @@ bool log_set_high_watermark(struct log *log, int64_t offset);
  * high watermark). */
 int64_t log_last_stable_offset(const struct log *log);
 int64_t log_first_unstable_offset(const struct log *log);	/* -1: none */
-int64_t log_cleaner_offset(const struct log *log);		/* for its checkpoint; -1: no line */
+int64_t log_cleaner_offset(const struct log *log);		/* to checkpoint; -1: no line */
 
 int64_t log_size_bytes(const struct log *log);
 unsigned log_segment_count(const struct log *log);
