@@ -104,6 +104,7 @@ static void add_for_producer(struct request *r)
 	a->transactional_id = in->v3_and_below_transactional_id;
 	a->producer_id = in->v3_and_below_producer_id;
 	a->producer_epoch = in->v3_and_below_producer_epoch;
+	a->hold_ms = TXN_PRODUCER_HOLD_MS;
 	out->results_by_topic_v3_and_below_count = in->v3_and_below_topics_count;
 	out->results_by_topic_v3_and_below =
 		add_topics(r, a, in->v3_and_below_topics, in->v3_and_below_topics_count, refused);
@@ -128,7 +129,7 @@ static void add_for_brokers(struct request *r)
 		a->producer_id = txn->producer_id;
 		a->producer_epoch = txn->producer_epoch;
 		a->verify_only = txn->verify_only;
-		a->may_hold = txn_check_is_first_retry(r->client_id);
+		a->hold_ms = txn_check_is_first_retry(r->client_id) ? TXN_LEADER_HOLD_MS : 0;
 		a->transaction_version = 2;
 		out->results_by_transaction[i].transactional_id = txn->transactional_id;
 		out->results_by_transaction[i].topic_results_count = txn->topics_count;
@@ -186,6 +187,7 @@ static void add_offsets(struct request *r)
 	a->transactional_id = in->transactional_id;
 	a->producer_id = in->producer_id;
 	a->producer_epoch = in->producer_epoch;
+	a->hold_ms = TXN_PRODUCER_HOLD_MS;
 	a->items = arena_zalloc(&r->arena, sizeof(*a->items));
 	a->items[0] = (struct txn_partition_item){
 		.topic = STR_LIT(OFFSETS_TOPIC),

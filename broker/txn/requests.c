@@ -244,7 +244,7 @@ static bool add_hold(struct txn *t, struct add_partitions_call *a)
 
 	if (!a->hold.coordinator) {
 		a->hold.coordinator = c;
-		a->hold.until_ms = now_ms + TXN_HOLD_MS;
+		a->hold.until_ms = now_ms + a->hold_ms;
 	}
 	if (now_ms >= a->hold.until_ms)
 		return false;
@@ -284,7 +284,7 @@ void txn_add_partitions(struct coordinator *c, struct coordinator_call *call)
 	else if (tp)
 		error = add_check(t, a);
 	call->error_reason = txn_fencing_reason(t, a->producer_id, a->producer_epoch);
-	if (t && error == KERR_CONCURRENT_TRANSACTIONS && a->may_hold && add_hold(t, a))
+	if (t && error == KERR_CONCURRENT_TRANSACTIONS && add_hold(t, a))
 		return;
 	if (error == KERR_NONE && a->verify_only)
 		add_verify(t, a);

@@ -61,9 +61,13 @@ struct txn_partition_item {
 	int32_t partition;
 	int16_t *error_code;
 };
-/* The longest that a request is held: about the backoff that it replaces, since the retries of
- * other producers queue behind it (verify.h). */
-#define TXN_HOLD_MS 2
+/* The longest that a leader's request is held: about the backoff that it replaces, since the
+ * retries of other producers queue behind it (verify.h). */
+#define TXN_LEADER_HOLD_MS 2
+/* The same for a producer's own request. The previous transaction needs two syncs or two rounds of
+ * replication to complete, and a refusal makes librdkafka and Java's client sleep for 20 ms. Apache
+ * Kafka lets a Produce request wait this long for the same reason. */
+#define TXN_PRODUCER_HOLD_MS 100
 
 struct add_partitions_call {
 	struct coordinator_call call;
@@ -74,7 +78,7 @@ struct add_partitions_call {
 	int16_t transaction_version; /* that the producer uses */
 	struct txn_partition_item *items;
 	size_t item_count;
-	bool may_hold; /* while the transaction is pending, instead of CONCURRENT_TRANSACTIONS */
+	int64_t hold_ms; /* while the transaction is pending, before CONCURRENT_TRANSACTIONS */
 	/* Private to the operation; zeroed by the caller. */
 	struct {
 		struct coordinator *coordinator; /* NULL: it has not been held */

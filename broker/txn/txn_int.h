@@ -3,7 +3,7 @@
  * markers.c writes the markers to the partitions.
  *
  * While a record is not committed, or a decided transaction is not complete, the transaction is
- * `pending`: requests get CONCURRENT_TRANSACTIONS, or are held briefly (verify.h). */
+ * `pending`: requests get CONCURRENT_TRANSACTIONS, or are held briefly (txn.h). */
 #ifndef KAVKA_BROKER_TXN_TXN_INT_H
 #define KAVKA_BROKER_TXN_TXN_INT_H
 

@@ -15,7 +15,7 @@
  * partition to the transaction. If the producer's previous transaction is not complete yet, the
  * coordinator returns CONCURRENT_TRANSACTIONS. The first retry is sent at once on a second
  * connection, whose requests the coordinator holds until that transaction is complete, for at most
- * TXN_HOLD_MS; first attempts never queue behind those. Further retries back off. */
+ * TXN_LEADER_HOLD_MS; first attempts never queue behind those. Further retries back off. */
 #ifndef KAVKA_BROKER_TXN_VERIFY_H
 #define KAVKA_BROKER_TXN_VERIFY_H
 

@@ -254,7 +254,7 @@ static const int16_t *add_start(struct who who, int32_t partition, bool verify_o
 	a->transaction_version = 2;
 	a->items = item;
 	a->item_count = 1;
-	a->may_hold = may_hold;
+	a->hold_ms = may_hold ? TXN_PRODUCER_HOLD_MS : 0;
 	ask(txn_add_partitions, &a->call, 5);
 	return error;
 }
@@ -839,7 +839,9 @@ static void a_request_is_held_only_briefly(void **state UNUSED)
 {
 	const int16_t *error = add_held();
 
-	pass(TXN_HOLD_MS);
+	pass(TXN_PRODUCER_HOLD_MS - 1);
+	assert_false(is_done);
+	pass(1);
 	assert_true(is_done);
 	assert_int_equal(*error, KERR_CONCURRENT_TRANSACTIONS);
 	answer(KERR_NONE);
@@ -853,7 +855,7 @@ static void a_held_request_is_refused_when_the_coordinator_resigns(void **state 
 	coordinator_unload(&w.tc->base, 0);
 	assert_true(is_done);
 	assert_int_equal(*error, KERR_COORDINATOR_NOT_AVAILABLE);
-	pass(TXN_HOLD_MS);
+	pass(TXN_PRODUCER_HOLD_MS);
 }
 
 /* The last check begins after a marker, while the response to the first is still on its way. */
