@@ -5,8 +5,8 @@
  *
  * A command that exits before it has read all of its input has failed. It may read more than it
  * processes, as `head` does, so the last byte is held back until the rest is read: a command that
- * stops early does not come back for it. The input pipe holds one page, which makes it writable
- * only when it is empty. Where pipes cannot be resized, a timer checks that. */
+ * stops early does not come back for it. The pipe of a small input holds one page, which makes
+ * it writable only when it is empty. Otherwise a timer checks that. */
 #include "cmd/cli/process/strict_shell.h"
 #include "cmd/copy/copy_int.h"
 
@@ -28,6 +28,8 @@
 #include <unistd.h>
 
 #define DRAIN_CHECK_MS 1
+/* From here on, a switch of processes for each page costs more than the wait for that timer. */
+#define LARGE_INPUT_BYTES ((size_t)256 << 10)
 /* A transaction ends at this much input. Its output is held in memory, and may exceed that by a
  * factor and a constant, which leave room for any line that can become a record. */
 #define INPUT_BYTES_MAX ((size_t)16 << 20)
@@ -319,7 +321,8 @@ static int input_open(struct pipe_run *p, uv_loop_t *loop)
 		return -errno;
 	p->read_fd = fds[0];
 	p->write_fd = fds[1];
-	os_pipe_resize(p->write_fd, 1);
+	if (p->unwritten.len < LARGE_INPUT_BYTES)
+		os_pipe_resize(p->write_fd, 1);
 	rc = uv_poll_init(loop, &p->to, p->write_fd);
 	if (rc < 0) {
 		close(p->read_fd);
@@ -366,8 +369,11 @@ static void command_abandon(struct pipe_run *p)
 static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 {
 	uv_loop_t *loop = client_loop(c->source.client);
-	int rc = input_open(p, loop);
 	bool is_abandoned = false;
+
+	p->unwritten = (struct str){(const char *)c->input.text.data, c->input.text.len};
+
+	int rc = input_open(p, loop);
 	const struct subprocess_options options = {
 		.path = STRICT_SHELL,
 		.argv = STRICT_SHELL_ARGV(c->options.pipe),
@@ -380,7 +386,6 @@ static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 		return err_set(err, rc, "--pipe: %s", uv_strerror(rc));
 	p->client = c->source.client;
 	p->drain_check.fire = input_resume;
-	p->unwritten = (struct str){(const char *)c->input.text.data, c->input.text.len};
 	uv_pipe_init(loop, &p->from, 0);
 	uv_signal_init(loop, &p->sigchld);
 	p->sigchld.data = p->to.data = p->from.data = p;
