@@ -146,7 +146,10 @@ void out_text(struct out *o, const char *text)
 
 void out_byte(struct out *o, uint8_t byte)
 {
-	out_bytes(o, &byte, 1);
+	if (!o->failed && o->len < MIN(o->cap, o->max))
+		o->data[o->len++] = byte;
+	else
+		out_bytes(o, &byte, 1);
 }
 
 void out_printf(struct out *o, const char *fmt, ...)

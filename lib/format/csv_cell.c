@@ -2,6 +2,8 @@
 
 #include "json/scan.h"
 
+#include <ctype.h>
+
 /* The largest integer below which every integer is a double. */
 #define EXACT_MAX ((int64_t)1 << 53)
 
@@ -26,9 +28,12 @@ enum csv_type csv_infer(struct str text)
 	struct json_value value;
 	int64_t integer;
 
-	for (size_t i = 0; text.len <= strlen("false") && i < ARRAY_LEN(booleans); i++)
-		if (str_is(text, booleans[i]))
-			return CSV_BOOLEAN;
+	if (text.len > 0 && isalpha((uint8_t)text.data[0])) {
+		for (size_t i = 0; text.len <= strlen("false") && i < ARRAY_LEN(booleans); i++)
+			if (str_is(text, booleans[i]))
+				return CSV_BOOLEAN;
+		return CSV_STRING;
+	}
 	if (!csv_parse(text, &value))
 		return CSV_STRING;
 	if (json_type_is_container(value.type))

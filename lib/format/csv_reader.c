@@ -208,7 +208,8 @@ static bool csv_end_row(struct csv_reader *r, int64_t last_line, struct csv_row 
 
 		cell->text.data = text;
 		text += cell->text.len + 1;
-		has_content |= cell->is_quoted || strspn(cell->text.data, " \t") < cell->text.len;
+		has_content = has_content || cell->is_quoted ||
+			      strspn(cell->text.data, " \t") < cell->text.len;
 	}
 	*row = (struct csv_row){r->cells, r->cell_count, r->row_line, last_line, false};
 	r->is_returned = true;

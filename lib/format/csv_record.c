@@ -281,7 +281,10 @@ static bool csv_write_number(struct out *out, struct str text)
 
 static bool csv_is_digits(struct str text)
 {
-	return text.len > 0 && strspn(text.data, "0123456789") == text.len;
+	for (size_t i = 0; i < text.len; i++)
+		if (text.data[i] < '0' || text.data[i] > '9')
+			return false;
+	return text.len > 0;
 }
 
 /* `is_text`: the cell is quoted, and therefore neither a number nor a boolean. */
@@ -684,10 +687,14 @@ static void csv_sample_row(struct csv_records *r, const struct csv_row *row)
 {
 	for (size_t i = 0; i < MIN(row->count, r->column_count); i++) {
 		struct csv_column *c = &r->columns[i];
+
+		if (c->name.len == 0 || c->sample.count == SAMPLE_CELLS_MAX)
+			continue;
+
 		const char *data = row->cells[i].text.data;
 		const struct str text = str_of(data + strspn(data, " \t"));
 
-		if (text.len == 0 || c->name.len == 0 || c->sample.count == SAMPLE_CELLS_MAX)
+		if (text.len == 0)
 			continue;
 
 		const enum shape name = csv_shape(c->name), cell = csv_shape(text);

@@ -366,8 +366,13 @@ static int write_unknown_field(struct writer *w, const struct avro_type *t, stru
 static int write_match_fields(struct writer *w, const struct avro_type *t,
 			      const struct json_node *json, const struct json_node **values)
 {
-	for (const struct json_node *member = json->first; member; member = member->next) {
-		const struct avro_field *field = avro_field_find(t, member->key);
+	size_t i = 0;
+
+	for (const struct json_node *member = json->first; member; member = member->next, i++) {
+		/* Members usually come in the schema's order. */
+		const bool is_in_order = i < t->count && str_eq(t->fields[i].name, member->key);
+		const struct avro_field *field =
+			is_in_order ? &t->fields[i] : avro_field_find(t, member->key);
 
 		if (!field)
 			return write_unknown_field(w, t, member->key);
