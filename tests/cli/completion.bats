@@ -284,6 +284,8 @@ typed()
 	for page in "$top_dir"/man/*.5.in; do
 		kavka help --man-configs --template "$page" >"$(basename "$page" .in)"
 	done
+	# A template's marks are filled only if they come in the expected order.
+	run -1 grep -E '^@[A-Z]+@$' ./*.[15]
 	# Pages of ours are not installed where these are looked for.
 	run bash -c "mandoc -T lint *.[15] 2>&1 | grep -v 'referenced manual not found\|mandoc.db'"
 	out ""
