@@ -241,7 +241,6 @@ int raft_on_fetch_response(struct raft *r, struct raft_link *link, const struct 
 	/* an address without a name that turns out to be the leader's is asked again as such */
 	if (rc < 0 || !counts || !is_leader || r->role != RAFT_FOLLOWER)
 		return rc;
-	r->has_fetched = true;
 	r->led_us = raft_now_us(r);
 	r->deadline_us = raft_now_us(r) + r->options.fetch_timeout_ms * 1000;
 	p = &m->responses[0].partitions[0];
@@ -351,7 +350,6 @@ int raft_on_fetch_snapshot_response(struct raft *r, struct raft_link *link,
 		return 0;
 	p = &m->topics[0].partitions[0];
 	fetch_size_update(r, p->unaligned_records.len);
-	r->has_fetched = true;
 	r->led_us = raft_now_us(r);
 	r->deadline_us = raft_now_us(r) + r->options.fetch_timeout_ms * 1000;
 	if (p->snapshot_id.end_offset != d->id.end_offset || p->snapshot_id.epoch != d->id.epoch ||

@@ -143,11 +143,11 @@ static int follow(struct raft *r, struct quorum_state state, struct str host, ui
 	return 0;
 }
 
-/* A node whose log is behind reports the address that the leader had earlier. An observer starts no
- * election that would correct this, so it tries the newest report until the leader responds. */
+/* The leader's address may come from a log that is behind, this node's or another's. A lost
+ * pre-vote returns to the same address, so the newest report is tried until the leader responds. */
 static void follow_other_address(struct raft *r, struct str host, uint16_t port)
 {
-	if (r->role != RAFT_FOLLOWER || r->is_voter || r->has_fetched)
+	if (r->role != RAFT_FOLLOWER || r->has_fetched)
 		return;
 	if (r->options.ignores_advertised_leader)
 		(void)raft_voter_address(r, r->leader.node_id, &host, &port);
@@ -156,6 +156,8 @@ static void follow_other_address(struct raft *r, struct str host, uint16_t port)
 	arena_reset(&r->leader_arena);
 	r->leader.host = str_dup(&r->leader_arena, host);
 	r->leader.port = port;
+	/* A response from the previous address must not confirm this one. */
+	r->leader.request_id = 0;
 }
 
 int raft_learn(struct raft *r, int32_t leader_epoch, int32_t leader_id, struct str host,
@@ -173,6 +175,9 @@ int raft_learn(struct raft *r, int32_t leader_epoch, int32_t leader_id, struct s
 			return 0;
 		state.leader_id = leader_id = -1;
 	}
+	/* A voter knows all the others, so it needs no address from a request. */
+	if (r->options.ignores_advertised_leader && r->is_voter)
+		host = STR_NULL;
 	if (!is_newer) {
 		if (leader_id < 0 || r->role == RAFT_LEADER || r->role == RAFT_RESIGNED)
 			return 0;
@@ -190,9 +195,6 @@ int raft_learn(struct raft *r, int32_t leader_epoch, int32_t leader_id, struct s
 		state.voted_id = r->state.voted_id;
 		state.voted_directory_id = r->state.voted_directory_id;
 	}
-	/* A voter knows all the others, so it needs no address from a request. */
-	if (r->options.ignores_advertised_leader && r->is_voter)
-		host = STR_NULL;
 	if (leader_id >= 0 && (str_is_null(host) || r->options.ignores_advertised_leader))
 		(void)raft_voter_address(r, leader_id, &host, &port);
 	if (leader_id >= 0 && !str_is_null(host))

@@ -71,6 +71,9 @@ int raft_weigh(struct raft *r, struct raft_link *link, const struct raft_reply *
 	if (!reply->is_whole || reply->error == KERR_UNKNOWN_LEADER_EPOCH ||
 	    reply->leader_epoch < r->state.leader_epoch)
 		return 0;
+	/* Set first, so that a reported address does not replace the one that works. */
+	if (link == &r->leader && reply->error == KERR_NONE)
+		r->has_fetched = true;
 	rc = raft_learn(r, reply->leader_epoch, reply->leader_id, reply->host, reply->port, err);
 	*counts = rc == 0 && reply->error == KERR_NONE &&
 		  reply->leader_epoch == r->state.leader_epoch;
@@ -161,12 +164,15 @@ bool raft_leader_address(const struct raft *r, struct str listener, struct str *
 {
 	int32_t leader_id = raft_leader_id(r);
 	const struct voters_record_voter *voter = raft_voter_find(r, leader_id);
+	bool is_followed = r->role == RAFT_FOLLOWER && str_eq(listener, r->listener);
+	/* Unlike static voters, those of a follower's log may predate a move of the leader. */
+	bool may_be_stale = is_followed && r->kraft_version > 0;
 
-	if (voter && voter_listens(voter, listener, host, port))
+	if (voter && !may_be_stale && voter_listens(voter, listener, host, port))
 		return true;
 	if (leader_id == r->options.node_id)
 		return voter_listens(&r->self, listener, host, port);
-	if (r->role != RAFT_FOLLOWER || !str_eq(listener, r->listener))
+	if (!is_followed)
 		return false;
 	*host = r->leader.host;
 	*port = r->leader.port;

@@ -77,7 +77,7 @@ static const struct image_endpoint endpoints[] = {
 	{STR_LIT("CONTROLLER"), STR_LIT("localhost"), 9093, 0},
 	{STR_LIT("SECURE"), STR_LIT("localhost"), 9193, 1}};
 static uint32_t endpoint_count = 1;
-static uint16_t reported_port = 9094; /* of the leader, in responses to Fetch */
+static uint16_t reported_port; /* of the leader, in responses to Fetch */
 static const struct raft_address bootstrap = {STR_LIT("localhost"), 9094};
 
 /* `voters` NULL: those of the config. Else the log begins with them, and kraft.version is 1. */
@@ -117,6 +117,7 @@ static void world_begin(const struct voters_record *voters, bool auto_join)
 	char path[128];
 
 	memset(&w, 0, sizeof(w));
+	reported_port = 9094;
 	snprintf(w.dir, sizeof(w.dir), "/tmp/kavka-test-XXXXXX");
 	assert_non_null(mkdtemp(w.dir));
 	env_posix_init(&w.env);
@@ -419,25 +420,66 @@ static void test_join(void **state)
 	world_end();
 }
 
-static void test_an_observer_replaces_a_stale_address_of_the_leader(void **state)
+/* The pending request to the leader fails, and whoever is asked instead reports that port. */
+static void fail_and_report(uint16_t port)
+{
+	raft_responded(w.raft, w.sent[2].id, NULL, -ECONNREFUSED);
+	w.sent[2].id = 0;
+	reported_port = port;
+	answer_fetch(w.sent[0].id ? 0 : 3, KERR_NOT_LEADER_OR_FOLLOWER);
+	reported_port = 9094;
+}
+
+static void test_a_stale_address_of_the_leader_is_replaced(void **state UNUSED)
+{
+	static const int32_t ids[] = {3, 1};
+
+	for (int is_voter = 0; is_voter < 2; is_voter++) {
+		world_begin(voters_of(1 + is_voter, ids, dir_of(1)), false);
+		reported_port = 1;
+		find_leader();
+		assert_int_equal(w.sent[2].port, 1);
+		fail_and_report(9094);
+		pass_ms(20);
+		assert_true(w.sent[2].id > 0);
+		assert_int_equal(w.sent[2].port, 9094);
+		world_end();
+	}
+}
+
+static void test_a_working_address_of_the_leader_is_kept(void **state UNUSED)
 {
 	static const int32_t ids[] = {3};
-	uint64_t id;
 
-	(void)state;
 	world_begin(voters_of(1, ids, dir_of(1)), false);
-	reported_port = 1;
 	find_leader();
-	reported_port = 9094;
-	assert_int_equal(w.sent[2].port, 1);
-	id = w.sent[2].id;
-	w.sent[2].id = 0;
-	pass_ms(100);
-	raft_responded(w.raft, id, NULL, -ECONNREFUSED);
-	pass_ms(0);
+	reported_port = 1;
+	answer_fetch(2, KERR_NONE);
+	assert_int_equal(w.sent[2].port, 9094);
+	fail_and_report(1);
+	pass_ms(20);
+	assert_int_equal(w.sent[2].port, 9094);
+	world_end();
+}
+
+/* A stale report arrives while a retry to the right address is pending, and that retry succeeds. */
+static void test_a_late_response_does_not_confirm_another_address(void **state UNUSED)
+{
+	static const int32_t ids[] = {3};
+
+	world_begin(voters_of(1, ids, dir_of(1)), false);
+	find_leader();
+	raft_responded(w.raft, w.sent[2].id, NULL, E_CLOSED);
+	pass_ms(20);
+	struct sent retry = w.sent[2];
+
+	reported_port = 1;
 	answer_fetch(w.sent[0].id ? 0 : 3, KERR_NOT_LEADER_OR_FOLLOWER);
-	pass_ms(100);
-	assert_true(w.sent[2].id > 0);
+	reported_port = 9094;
+	w.sent[7] = retry;
+	answer_fetch(7, KERR_NONE);
+	fail_and_report(9094);
+	pass_ms(20);
 	assert_int_equal(w.sent[2].port, 9094);
 	world_end();
 }
@@ -567,6 +609,24 @@ static const struct vote_response *ask_for_vote(int32_t voter_id, struct uuid di
 		&(struct vote_request){.voter_id = voter_id, .topics = &topic, .topics_count = 1});
 }
 
+/* The voters have node 2 at port 9094, but it leads at 9200. */
+static void test_a_follower_reports_the_address_that_it_follows(void **state UNUSED)
+{
+	static const int32_t ids[] = {1, 2, 3};
+	struct vote_request_partition_data p = {.replica_id = 3, .pre_vote = true};
+	struct vote_request_topic_data topic = {STR_LIT(METADATA_TOPIC), &p, 1};
+	struct vote_request request = {.voter_id = 1, .topics = &topic, .topics_count = 1};
+
+	world_begin(voters_of(3, ids, dir_of(1)), false);
+	reported_port = 9200;
+	follow();
+	const struct vote_response *m = receive(API_VOTE, &request);
+
+	assert_int_equal(m->node_endpoints_count, 1);
+	assert_int_equal(m->node_endpoints[0].port, 9200);
+	world_end();
+}
+
 /* A node with a new disk has forgotten whom the voter on its old disk voted for. */
 static void test_no_vote_for_another_voter(void **state UNUSED)
 {
@@ -659,7 +719,10 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_upgrade),
 		cmocka_unit_test(test_join),
-		cmocka_unit_test(test_an_observer_replaces_a_stale_address_of_the_leader),
+		cmocka_unit_test(test_a_stale_address_of_the_leader_is_replaced),
+		cmocka_unit_test(test_a_working_address_of_the_leader_is_kept),
+		cmocka_unit_test(test_a_late_response_does_not_confirm_another_address),
+		cmocka_unit_test(test_a_follower_reports_the_address_that_it_follows),
 		cmocka_unit_test(test_second_listener),
 		cmocka_unit_test(test_leader_is_gone),
 		cmocka_unit_test(test_another_cluster_is_refused),
