@@ -651,15 +651,11 @@ static int changed_keys_check(struct copying *c, struct copy_target *to, struct 
 		has_dropped |= !key->last;
 	if (!has_dropped || !c->dirty[0]->topic->tombstones.can_expire)
 		return 0;
-	if (!c->options.forces)
-		return err_set(
-			err, E_INVALID,
-			"--pipe: the command changes keys, so those of dropped records cannot be "
-			"deleted from %.*s; have it print them with a null value, or add "
-			"--force to leave them",
-			STR(to->name));
-	to->key_rule = KEYS_SHARED;
-	return 0;
+	return err_set(err, E_INVALID,
+		       "--pipe: the command changes keys, so those of dropped records cannot be "
+		       "deleted from %.*s; have it print them with a null value, or add "
+		       "--keep-keys to leave them",
+		       STR(to->name));
 }
 
 /* Deletes the keys whose last record has yielded nothing: see deletes.c. */

@@ -146,18 +146,18 @@ static int resume_adopt_keys(struct copying *c, const struct copy_topic *t, stru
 {
 	struct rivals rivals = {0};
 	const bool is_made = t->layout == LAYOUT_MIRRORED && !t->target->is_shared;
-	int rc = is_made && !c->options.forces ? checkpoint_find_rivals(c, t, &rivals, err) : 0;
+	int rc = is_made ? checkpoint_find_rivals(c, t, &rivals, err) : 0;
 
 	if (rc < 0)
 		return rc;
-	if (!c->options.forces && (!is_made || !str_is_null(rivals.any)))
+	if (!is_made || !str_is_null(rivals.any))
 		return err_set(
 			err, E_INVALID,
 			"group %.*s has left the keys that stop passing in %.*s, which is "
 			"compacted and may have other writers; to have them deleted, copy into a "
-			"new topic; to continue without, add --force once",
+			"new topic; to continue without, add --keep-keys once",
 			STR(c->group), STR(t->target->name));
-	t->target->key_rule = c->options.forces ? KEYS_SHARED : KEYS_OWN;
+	t->target->key_rule = KEYS_OWN;
 	return 0;
 }
 
@@ -170,16 +170,12 @@ static int resume_check_hidden(struct copying *c, const struct copy_topic *t, st
 	if (!c->options.filters_values || to->key_rule != KEYS_UNDECIDED || to->is_created ||
 	    !(t->tombstones.can_expire || (t->hides_configs && !t->has_progress)))
 		return 0;
-	if (c->options.forces) {
-		to->key_rule = KEYS_SHARED;
-		return 0;
-	}
 	if (t->tombstones.can_expire && !t->has_progress)
 		return err_set(
 			err, E_INVALID,
 			"%.*s is compacted, and ACLs hide whether %.*s is; to have the keys that "
 			"stop passing deleted, grant DescribeConfigs and Read on it; to "
-			"leave them, add --force",
+			"leave them, add --keep-keys",
 			STR(t->name), STR(to->name));
 	warning(WARN_UNCHECKED | WARN_DISTINCT,
 		"not authorized to describe the configs of %.*s: if it is compacted, the keys "
@@ -192,6 +188,10 @@ static int resume_check_hidden(struct copying *c, const struct copy_topic *t, st
 static int resume_decide_keys(struct copying *c, const struct copy_topic *t, struct err *err)
 {
 	struct copy_target *to = t->target;
+
+	if (c->options.keeps_keys)
+		to->key_rule = KEYS_SHARED;
+
 	int rc = to->hides_configs ? resume_check_hidden(c, t, err) : 0;
 
 	if (rc == 0 && to->is_compacted && !to->is_judged)
@@ -199,8 +199,6 @@ static int resume_decide_keys(struct copying *c, const struct copy_topic *t, str
 	if (rc < 0 || !to->is_compacted)
 		return rc;
 	to->is_judged = true;
-	if (c->options.keeps_keys && c->options.filters_values)
-		to->key_rule = KEYS_SHARED;
 	if (!c->options.filters_values || to->key_rule != KEYS_UNDECIDED)
 		return 0;
 	if (t->was_filtered)
@@ -217,8 +215,8 @@ static int resume_decide_keys(struct copying *c, const struct copy_topic *t, str
 		return err_set(
 			err, E_INVALID,
 			"%.*s is compacted and has other writers, whose keys a filter on "
-			"values would delete; copy into a new topic, or add --force to leave "
-			"the keys that stop passing in the target",
+			"values would delete; copy into a new topic, or add --keep-keys to "
+			"leave the keys that stop passing in the target",
 			STR(to->name));
 	to->key_rule = KEYS_SHARED;
 	return 0;

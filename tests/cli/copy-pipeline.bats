@@ -93,16 +93,23 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	[ "$(log "$T-to" | tr ' ' '\n' | grep '=$')" = "$(seq -f 'k%g=' 2 2 5000 | sort -t= -k1,1)" ]
 }
 
-@test "copy: a filter into a compacted target of other writers needs --force, and deletes nothing" {
-	table "$T" "$T-to"
-	a producer "$T-to" --key theirs --value 3
+@test "copy: a filter into a compacted target of other writers is refused, or deletes nothing" {
+	local option
+
+	table "$T"
 	put theirs:1 ours:9
-	set -- a copy "$T" "$T-to" --grep 9
-	refused "has other writers" "$@" --offset beginning
-	is_silent "$@" --offset beginning --force
+	for option in --keep-keys --force; do
+		table "$T$option"
+		a producer "$T$option" --key theirs --value 3
+		set -- a copy "$T" "$T$option" --grep 9
+		refused "or add --keep-keys" "$@" --offset beginning
+		is_silent "$@" --offset beginning "$option"
+	done
 	put ours:1 theirs:2
-	is_silent "$@"
-	[ "$(log "$T-to")" = "ours=9 theirs=3" ]
+	for option in --keep-keys --force; do
+		is_silent a copy "$T" "$T$option" --grep 9
+		[ "$(log "$T$option")" = "ours=9 theirs=3" ]
+	done
 }
 
 @test "copy: no second selection joins a job that deletes keys" {
@@ -129,9 +136,13 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	refused "delete its group" a copy "$T" "$T-left" --grep 1 --group "$T-next"
 	a groups delete "kavka-copy.$T.$T-left" --yes
 	is_silent a copy "$T" "$T-left" --grep 1 --group "$T-next"
+
+	# The job has since lost its filter.
+	is_silent a copy "$T" "$T-left" --group "$T-next" --offset stored --keep-keys
+	is_silent a copy "$T" "$T-left" --group "$T-last" --offset end
 }
 
-@test "copy: a filter that has begun without deletions adopts them, or needs --force" {
+@test "copy: a filter that has begun without deletions adopts them, or needs --keep-keys" {
 	local name
 
 	a topics create "$T" "$T-given" -p 1 --wait
@@ -144,12 +155,12 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 		a configs --alter --topic "$T-$name" --add-config cleanup.policy=compact
 	done
 	put a:1
-	is_silent a copy "$T" "$T-made" --grep 9
+	is_silent a copy "$T" "$T-made" --grep 9 --force
 	[ "$(log "$T-made")" = "a=9 a=" ]
 	refused "may have other writers" a copy "$T" "$T-joined" --grep 9
 	set -- a copy "$T" "$T-given" --grep 9
-	refused "may have other writers" "$@"
-	is_silent "$@" --force
+	refused "add --keep-keys once" "$@" --force
+	is_silent "$@" --keep-keys
 	is_silent "$@"
 	[ "$(log "$T-given")" = a=9 ]
 }
@@ -167,8 +178,8 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	put a:1
 	is_silent a copy "$T" "$T-old" --grep 9
 	[ "$(log "$T-old")" = "a=9 a=" ]
-	refused "ACLs hide whether $T-new is" a copy "$T" "$T-new" --grep 9
-	is_silent a copy "$T" "$T-new" --grep 9 --force
+	refused "ACLs hide whether $T-new is" a copy "$T" "$T-new" --grep 9 --force
+	is_silent a copy "$T" "$T-new" --grep 9 --keep-keys
 	is_silent a copy "$T" "$T-new" --grep 9
 }
 
@@ -178,8 +189,9 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	put a:9
 	is_silent "$@"
 	put a:1
-	refused "the command changes keys" "$@"
-	is_silent "$@" --force
+	refused "the command changes keys" "$@" --force
+	is_silent "$@" --keep-keys
+	is_silent "$@"
 	[ "$(log "$T-to")" = ax=9 ]
 	put b:1
 	is_silent a copy "$T" "$T-null" --json \
