@@ -513,8 +513,8 @@ static void rivals_add(const struct copying *c, const struct copy_topic *t,
 		out->any = group->id;
 		rule = MAX(rule, part.committed.key_rule);
 		is_same_selection |= str_eq(stamp_parse(at.metadata).source, ours.source) &&
-				     part.committed.filter_id != 0 &&
-				     part.committed.filter_id == c->options.filter_id;
+				     part.committed.deleter_id != 0 &&
+				     part.committed.deleter_id == c->options.filter_id;
 	}
 	if (rule == KEYS_OWN && !is_same_selection)
 		out->deleter = group->id;

@@ -68,6 +68,7 @@ struct job_fields {
 	enum key_partitioner partitioner;
 	enum copy_ids ids;
 	enum key_rule key_rule;
+	uint32_t deleter_id;  /* with KEYS_OWN: options.filter_id, even if it has dropped nothing */
 	bool owns_subject[2]; /* by enum serde_part */
 	bool is_reset;
 };

@@ -9,6 +9,7 @@
  *	start=ID			the start that the job was last given
  *	ids=subject|target		enum copy_ids
  *	keys=own|changed|shared		enum key_rule
+ *	deleter=ID			with keys=own, the filter that deletes them
  *	own-subject=key|value		the job has created that subject of the target
  *	reset=yes			a reset has moved the offset (consumer/commit_fields.h)
  *
@@ -102,6 +103,8 @@ const char *history_format(struct copying *c, struct copy_part *part, struct are
 		text = arena_printf(arena, "%sids=%s ", text, ids_words[c->ids]);
 	if (to->key_rule != KEYS_UNDECIDED)
 		text = arena_printf(arena, "%skeys=%s ", text, key_rule_words[to->key_rule]);
+	if (to->key_rule == KEYS_OWN && c->options.filter_id != 0)
+		text = arena_printf(arena, "%sdeleter=%" PRIu32 " ", text, c->options.filter_id);
 	if (to->owns_subject[SERDE_KEY])
 		text = arena_printf(arena, "%sown-subject=key ", text);
 	if (to->owns_subject[SERDE_VALUE])
@@ -155,6 +158,8 @@ void history_parse(struct copy_part *part, struct position *at)
 		else if (str_is(name, "keys"))
 			part->committed.key_rule =
 				word_index(key_rule_words, ARRAY_LEN(key_rule_words), value);
+		else if (str_is(name, "deleter") && java_parse_long(value, &number))
+			part->committed.deleter_id = (uint32_t)number;
 		else if (str_is(name, "own-subject"))
 			part->committed
 				.owns_subject[str_is(value, "key") ? SERDE_KEY : SERDE_VALUE] =

@@ -131,6 +131,12 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	refused "deletes keys" a copy "$T" "$T-empty" --grep 1 --group "$T-second"
 	is_silent a copy "$T" "$T-empty" --grep 5 --group "$T-again"
 
+	# These filters drop nothing.
+	set -- a copy "$T" "$T-masked" --offset beginning
+	is_silent "$@" --jq '. + 1'
+	is_silent "$@" --jq '. + 1' --group "$T-same" --keep-keys
+	refused "deletes keys" "$@" --jq '. + 2' --group "$T-other" --keep-keys
+
 	table "$T-left"
 	a copy "$T" "$T-left" --grep 5
 	refused "delete its group" a copy "$T" "$T-left" --grep 1 --group "$T-next"
