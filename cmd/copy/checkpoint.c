@@ -38,6 +38,7 @@
 #include "client/consumer/retention.h"
 #include "client/offsets.h"
 #include "transfer/continuity.h"
+#include "transfer/group_list.h"
 #include "transfer/transfer.h"
 
 #include <inttypes.h>
@@ -520,24 +521,45 @@ static void rivals_add(const struct copying *c, const struct copy_topic *t,
 		out->deleter = group->id;
 }
 
+static int groups_load(struct copying *c, struct err *err)
+{
+	const struct group_query query = {.with_offsets = true};
+	struct arena *arena = &c->session_arena;
+	struct group_list listed;
+	int rc = group_list_read(&listed, c->source.client, arena, err);
+
+	/* A cluster may refuse to list groups at all. */
+	if (rc < 0 && rc != E_UNSUPPORTED &&
+	    (rc != E_KAFKA || err->kafka_error != KERR_CLUSTER_AUTHORIZATION_FAILED))
+		return rc;
+
+	struct group_view *views = arena_array(arena, listed.count + 1, sizeof(*views));
+	size_t count = 0;
+
+	for (size_t i = 0; i < listed.count; i++)
+		if (!listed.items[i].is_share)
+			views[count++] = group_view_of(listed.items[i].name, false);
+	rc = count > 0 ? admin_groups_read(c->source.client, &query, views, count, arena, err) : 0;
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		if (views[i].error &&
+		    views[i].error->kafka_error != KERR_GROUP_AUTHORIZATION_FAILED)
+			rc = group_offsets_check(&views[i], NULL, err);
+	if (rc < 0)
+		return rc;
+	c->groups = views;
+	c->group_count = count;
+	return 0;
+}
+
 int checkpoint_find_rivals(struct copying *c, const struct copy_topic *t, struct rivals *out,
 			   struct err *err)
 {
-	const struct group_query query = {.with_offsets = true, .fails_fast = true};
-	struct arena *arena = &c->session_arena;
-	int rc = 0;
+	int rc = c->groups ? 0 : groups_load(c, err);
 
 	*out = (struct rivals){0};
-	if (!c->groups) {
-		c->groups = arena_zalloc(arena, sizeof(*c->groups));
-		rc = admin_groups_list(c->source.client, true, arena, c->groups, err);
-		if (rc == 0 && c->groups->count > 0)
-			rc = admin_groups_read(c->source.client, &query, c->groups->groups,
-					       c->groups->count, arena, err);
-	}
-	for (size_t i = 0; rc == 0 && i < c->groups->count; i++)
-		if (c->options.avoids_group || !str_eq(c->groups->groups[i].id, c->group))
-			rivals_add(c, t, &c->groups->groups[i], out);
+	for (size_t i = 0; rc == 0 && i < c->group_count; i++)
+		if (c->options.avoids_group || !str_eq(c->groups[i].id, c->group))
+			rivals_add(c, t, &c->groups[i], out);
 	return rc;
 }
 

@@ -238,6 +238,7 @@ struct resume {
 	bool is_inspected;
 	bool has_progress, has_other_filter, has_same_start;
 	bool has_bare_offset; /* one that counts without a stamp, and so records no decisions */
+	bool skips_rivals;    /* some groups are unavailable, and the run is forced */
 	int64_t repeated_count;
 };
 
@@ -292,8 +293,9 @@ struct copying {
 	/* of the session */
 	struct arena session_arena;
 	struct str target_cluster_id;
-	struct group_listing *groups; /* with their offsets; NULL: not read */
-	struct copy_topic **plan;     /* sorted by name */
+	struct group_view *groups; /* with their offsets; NULL: not read */
+	size_t group_count;
+	struct copy_topic **plan; /* sorted by name */
 	size_t plan_count;
 	size_t left_count; /* partitions that are not done */
 	struct reader reader;
@@ -410,7 +412,7 @@ struct rivals {
 	struct str any;
 	struct str deleter; /* one with KEYS_OWN, and another source or filter */
 };
-/* Searches the groups of the source cluster that ACLs show. */
+/* Searches the groups of the source cluster that ACLs show. Fails if some are unavailable. */
 MUST_USE int checkpoint_find_rivals(struct copying *c, const struct copy_topic *t,
 				    struct rivals *out, struct err *err);
 /* Instead of a session: counts as copied the offsets that a run would read. With options.to_origin

@@ -7,6 +7,8 @@
 
 #include <inttypes.h>
 
+#define UNKNOWN_RIVALS "cannot tell whether another copy deletes keys from %.*s: %s"
+
 /* ---- Filters and starts ---------------------------------------------------------------------- */
 
 /* The committed id, in today's form if release 0.8.0 stored it for the same options. */
@@ -124,14 +126,27 @@ static int resume_check_start(const struct copying *c, struct err *err)
 static int resume_check_rivals(struct copying *c, const struct copy_topic *t, struct err *err)
 {
 	struct rivals rivals;
+	struct err why = {0};
 
-	if (t->has_progress || t->target->is_created || !c->options.is_guarded)
+	if (t->has_progress || t->target->is_created || !c->options.is_guarded ||
+	    c->resume.skips_rivals)
 		return 0;
 
-	int rc = checkpoint_find_rivals(c, t, &rivals, err);
+	int rc = checkpoint_find_rivals(c, t, &rivals, &why);
 
-	if (rc < 0 || str_is_null(rivals.deleter))
+	if (rc < 0 && rc != E_INTERRUPTED && c->options.forces) {
+		warning(WARN_UNCHECKED, UNKNOWN_RIVALS, STR(t->target->name), err_message(&why));
+		c->resume.skips_rivals = true;
+		return 0;
+	}
+	if (rc < 0) {
+		err_set(err, rc, UNKNOWN_RIVALS "; try again later, or add --force if none does",
+			STR(t->target->name), err_message(&why));
+		err->kafka_error = why.kafka_error;
 		return rc;
+	}
+	if (str_is_null(rivals.deleter))
+		return 0;
 	return err_set(
 		err, E_INVALID,
 		"the copy of group %.*s deletes keys from %.*s, and would delete this one's; "
@@ -149,7 +164,8 @@ static int resume_adopt_keys(struct copying *c, const struct copy_topic *t, stru
 	int rc = is_made ? checkpoint_find_rivals(c, t, &rivals, err) : 0;
 
 	if (rc < 0)
-		return rc;
+		return err_add(err, rc, "cannot tell whether another copy writes to %.*s",
+			       STR(t->target->name));
 	if (!is_made || !str_is_null(rivals.any))
 		return err_set(
 			err, E_INVALID,
@@ -212,12 +228,11 @@ static int resume_decide_keys(struct copying *c, const struct copy_topic *t, str
 		return 0;
 	}
 	if (!c->options.forces)
-		return err_set(
-			err, E_INVALID,
-			"%.*s is compacted and has other writers, whose keys a filter on "
-			"values would delete; copy into a new topic, or add --keep-keys to "
-			"leave the keys that stop passing in the target",
-			STR(to->name));
+		return err_set(err, E_INVALID,
+			       "%.*s is compacted and has other writers, whose keys a filter on "
+			       "values would delete; copy into a new topic, or add --keep-keys to "
+			       "leave the keys that stop passing in the target",
+			       STR(to->name));
 	to->key_rule = KEYS_SHARED;
 	return 0;
 }

@@ -6,14 +6,14 @@
 load common
 load transfer
 
-# Two brokers. Prints the address of the first.
+# start_lab OPTION...: two brokers. Prints the address of the first.
 start_lab()
 {
 	# While a leader is missing, each listing of offsets waits for this backoff.
 	echo retry.backoff.max.ms=100 >quick
 	lab up 2 --controllers 1 --port 0 --direct --no-profile --config kavka.shards=1 \
 		--config transaction.state.log.min.isr=1 --config min.insync.replicas=1 \
-		--config group.initial.rebalance.delay.ms=0 >&2
+		--config group.initial.rebalance.delay.ms=0 "$@" >&2
 	lab ps --json | jq -r 'select(.node == 1).address'
 }
 
@@ -62,6 +62,34 @@ is_offline()
 	[ "$("$KAVKA_BIN" cat backup | sort | xargs)" = "1 2 3 4" ]
 	wait_for 120 has b "$T-to" "2 4"
 	wait_for 120 has b "$T" "1 2 3 4"
+}
+
+@test "copy: a job that deletes keys is not overlooked while its coordinator is down" {
+	local group groups=()
+
+	BROKER=$(start_lab --config offsets.topic.replication.factor=1 \
+		--config offsets.topic.num.partitions=2)
+	echo default.api.timeout.ms=2000 >>quick
+	a topics create "$T" --replica-assignment 1 --wait --config cleanup.policy=compact
+	b topics create "$T" -p 1 --wait --config cleanup.policy=compact
+	add a "$T" 1 2 --key k
+	# The two names have different coordinators.
+	for group in g0 g1; do
+		a groups reset --create "$group" --topic "$T" --to-offset 0 --execute
+		groups[$(a groups describe "$group" --json | jq -s '.[0].coordinator')]=$group
+		a groups delete "$group" --yes
+	done
+	set -- a copy "$T" "$T" --to "$OTHER" --offset beginning
+	"$@" --grep 2 --group "${groups[2]}"
+	lab stop 2
+	wait_for 60 is_offline a __consumer_offsets
+
+	set -- "$@" --grep 1 --group "${groups[1]}" --command-config quick --keep-keys
+	run ! "$@"
+	out_has "cannot tell whether another copy deletes keys from $T: "
+	has b "$T" 2
+	warns "cannot tell whether" "$@" --force
+	has b "$T" "1 2"
 }
 
 # expire_without_space FILE WHEN: a backup in which these attempts to sync the file fail.
