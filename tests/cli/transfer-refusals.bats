@@ -134,7 +134,7 @@ framed()
 	create a "$T-other"
 	a acls add --topic "$T" --topic "$T-other" "${own[@]}"
 	a acls add --topic "$T" --allow-principal User:leaver --operation read
-	a backup saved --topic "$T"
+	a backup saved --topic "$T,$T-other"
 	a acls remove --topic "$T" --allow-principal User:leaver --operation read --yes
 	a acls add --topic "$T" --allow-principal User:joiner --operation read
 	a topics delete "$T" --wait
@@ -183,9 +183,10 @@ framed()
 	a backup one --topic "$T"
 	a acls remove "${grant[@]}" --yes
 	a topics delete "$T" --wait
-	for saved in all one; do
-		warns "access that was revoked" a restore $saved --topic "$T" --dry-run
-	done
+	warns "access that was revoked" a restore all --topic "$T" --dry-run
+	# To this backup, the other topic could as well have been restored from another one.
+	run -1 a restore one
+	out_has "if it was rebuilt, --force"
 
 	# What an interrupted restore leaves in a cluster that was rebuilt with its old id.
 	a topics delete "$T-other" --wait

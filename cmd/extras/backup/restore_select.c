@@ -114,29 +114,15 @@ int restore_drop_denied(struct restore *r, struct err *err)
 	return rc;
 }
 
-static bool restore_writes(const struct restore *r, struct str topic)
-{
-	for (size_t i = 0; i < r->source.topic_count; i++)
-		if (str_eq(r->rows[i].target, topic))
-			return true;
-	return false;
-}
-
-/* A cluster that is formatted again with its old id gives new ids to its topics. A backup of
- * selected topics does not know the others, so these pass for old ones. */
+/* A cluster that is formatted again with its old id gives new ids to its topics. A topic that the
+ * backup lacks shows nothing: it may be new, or come from another backup. */
 static bool cluster_has_old_topic(const struct restore *r, const struct metadata_response *m)
 {
-	const struct manifest *manifest = &r->store.manifest;
-	const bool knows_all = manifest_cluster_run(manifest);
-
 	for (int32_t i = 0; i < m->topics_count; i++) {
 		const struct metadata_response_topic *t = &m->topics[i];
-		const struct backup_topic *saved = manifest_topic(manifest, t->name);
+		const struct backup_topic *saved = manifest_topic(&r->store.manifest, t->name);
 
 		if (saved && uuid_eq(saved->id, t->topic_id))
-			return true;
-		if (!saved && !knows_all && !t->is_internal && !transfer_is_state_topic(t->name) &&
-		    !restore_writes(r, t->name))
 			return true;
 	}
 	return false;
