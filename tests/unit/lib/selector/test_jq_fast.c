@@ -3,15 +3,12 @@
 #include "unit/support.h"
 
 #include "unit/lib/selector/jq_compare.h"
+#include "unit/lib/selector/leak_check.h"
 
 #include "base/rng.h"
 #include "json/scan.h"
 
 #include <stdlib.h>
-
-#ifdef __SANITIZE_ADDRESS__
-#include <sanitizer/lsan_interface.h>
-#endif
 
 #define PROGRAM_COUNT 120
 #define RECORD_COUNT 300
@@ -295,16 +292,6 @@ static void random_programs_and_records_give_libjqs_results(void **state UNUSED)
 	for (size_t i = 0; i < ARRAY_LEN(counts); i++)
 		assert_in_range(counts[i], 50, SIZE_MAX);
 	out_fini(&text);
-}
-
-static void leak_check_set(bool is_on UNUSED)
-{
-#ifdef __SANITIZE_ADDRESS__
-	if (is_on)
-		__lsan_enable();
-	else
-		__lsan_disable();
-#endif
 }
 
 static void compare_random_edits(uint64_t seed, size_t *counts)

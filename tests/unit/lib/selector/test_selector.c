@@ -9,10 +9,7 @@
 #include <cmocka.h>
 
 #include "selector/selector.h"
-
-#ifdef __SANITIZE_ADDRESS__
-#include <sanitizer/lsan_interface.h>
-#endif
+#include "unit/lib/selector/leak_check.h"
 
 /* trace=a, trace=b, empty="", none=null; lengths are zigzag varints. */
 static const uint8_t headers[] = "\x0atrace\x02"
@@ -415,14 +412,11 @@ static void escapes_are_searched_only_on_request(void **state)
 /* libjq 1.6 leaks the text of an unterminated string. */
 static const char *shown_despite_leak(const char *expression)
 {
-#ifdef __SANITIZE_ADDRESS__
-	__lsan_disable();
-#endif
+	leak_check_set(false);
+
 	const char *text = shown(expression, "1");
 
-#ifdef __SANITIZE_ADDRESS__
-	__lsan_enable();
-#endif
+	leak_check_set(true);
 	return text;
 }
 
