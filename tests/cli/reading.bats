@@ -346,6 +346,14 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	"$support_dir/broker" stop "$own"
 }
 
+@test "reading: a subscription that cannot be encoded ends the run" {
+	improvement
+	put "$T" <<<one
+	run -1 timeout 30 "$KAVKA_BIN" consumer -b "$BROKER" -t "$T" --group "$T" \
+		--command-property "client.rack=$(printf '%040000d' 0)"
+	out_has "cannot encode the subscription"
+}
+
 # shares GROUP COUNT: so many members have a partition each, and the group is at rest.
 shares()
 {

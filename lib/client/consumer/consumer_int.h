@@ -494,10 +494,11 @@ MUST_USE int leave_send(struct consumer *k, bool is_waited, struct err *err);
 
 /* subscription.c */
 /* Metadata of one assignor for JoinGroup, in arena. */
-struct slice subscription_encode(struct consumer *k, enum assignor assignor, struct arena *arena);
+MUST_USE int subscription_encode(struct consumer *k, enum assignor assignor, struct arena *arena,
+				 struct slice *out, struct err *err);
 MUST_USE int subscription_decode(struct slice bytes, enum assignor assignor, struct arena *arena,
 				 struct assign_member *out);
-struct slice assignment_encode(const struct assign_member *m, const struct assign_topic *topics,
-			       struct arena *arena);
+MUST_USE int assignment_encode(const struct assign_member *m, const struct assign_topic *topics,
+			       struct arena *arena, struct slice *out, struct err *err);
 
 #endif

@@ -400,8 +400,15 @@ static void member_join(struct consumer *k)
 	arena_reset(&m->arena);
 	protocols = WIRE_ARRAY(&m->arena, join_group_request_protocol, m->assignor_count);
 	for (size_t i = 0; i < m->assignor_count; i++) {
+		struct err err = {0};
+		int rc = subscription_encode(k, m->assignors[i], &m->arena, &protocols[i].metadata,
+					     &err);
+
+		if (rc < 0) {
+			member_fatal(k, rc, 0, &err);
+			return;
+		}
 		protocols[i].name = str_of(assignor_name(m->assignors[i]));
-		protocols[i].metadata = subscription_encode(k, m->assignors[i], &m->arena);
 	}
 	m->call = classic_join_call(&classic, protocols, m->assignor_count, &m->arena);
 	m->call.done = join_done;
@@ -670,8 +677,15 @@ static void member_assign(struct consumer *k)
 	assignor_run(m->assignor, m->members, m->member_count, topics, count, &m->assign_arena);
 	assignments = WIRE_ARRAY(&m->arena, sync_group_request_assignment, m->member_count);
 	for (size_t i = 0; i < m->member_count; i++) {
+		struct err err = {0};
+		int rc = assignment_encode(&m->members[i], topics, &m->arena,
+					   &assignments[i].assignment, &err);
+
+		if (rc < 0) {
+			member_fatal(k, rc, 0, &err);
+			return;
+		}
 		assignments[i].member_id = m->members[i].id;
-		assignments[i].assignment = assignment_encode(&m->members[i], topics, &m->arena);
 	}
 	member_sync(k, assignments, m->member_count);
 }

@@ -1,11 +1,9 @@
 /* What members of a consumer group tell each other: subscriptions and assignments, the bytes in
  * JoinGroup and SyncGroup. A version number, then the message of that version; newer versions only
  * append, so they are read as the newest we know. */
-#define SAY_PLACE "client/subscription"
 #include "client/consumer/consumer_int.h"
 
 #include "base/mem.h"
-#include "base/warning.h"
 
 #define SUBSCRIPTION_VERSION 3
 #define ASSIGNMENT_VERSION 3
@@ -74,10 +72,10 @@ static struct slice sticky_data(const struct consumer_protocol_subscription *s,
 	return out_to_arena(&o, arena);
 }
 
-struct slice subscription_encode(struct consumer *k, enum assignor assignor, struct arena *arena)
+int subscription_encode(struct consumer *k, enum assignor assignor, struct arena *arena,
+			struct slice *out, struct err *err)
 {
 	struct consumer_protocol_subscription s;
-	struct err err = {0};
 	struct out o;
 
 	WIRE_INIT(consumer_protocol_subscription, &s);
@@ -95,10 +93,12 @@ struct slice subscription_encode(struct consumer *k, enum assignor assignor, str
 		s.owned_partitions_count = 0;
 	out_init(&o, SUBSCRIPTION_BYTES_MAX);
 	out_be16(&o, SUBSCRIPTION_VERSION);
-	if (message_encode(&consumer_protocol_subscription_desc, SUBSCRIPTION_VERSION, &s, &o, NULL,
-			   &err) < 0)
-		warning(WARN_EVENT, "%s", err.text);
-	return out_to_arena(&o, arena);
+
+	int rc = message_encode(&consumer_protocol_subscription_desc, SUBSCRIPTION_VERSION, &s, &o,
+				NULL, err);
+
+	*out = out_to_arena(&o, arena);
+	return rc < 0 ? err_add(err, rc, "cannot encode the subscription") : 0;
 }
 
 /* What `sticky` members had, from their own data: topics, partitions, generation. */
@@ -175,8 +175,8 @@ int subscription_decode(struct slice bytes, enum assignor assignor, struct arena
 	return 0;
 }
 
-struct slice assignment_encode(const struct assign_member *m, const struct assign_topic *topics,
-			       struct arena *arena)
+int assignment_encode(const struct assign_member *m, const struct assign_topic *topics,
+		      struct arena *arena, struct slice *out, struct err *err)
 {
 	struct consumer_protocol_assignment a;
 	int32_t *partitions = arena_array(arena, m->assigned_count, sizeof(*partitions));
@@ -201,8 +201,10 @@ struct slice assignment_encode(const struct assign_member *m, const struct assig
 	a.assigned_partitions_count = n + 1;
 	out_init(&o, SUBSCRIPTION_BYTES_MAX);
 	out_be16(&o, ASSIGNMENT_VERSION);
-	if (message_encode(&consumer_protocol_assignment_desc, ASSIGNMENT_VERSION, &a, &o, NULL,
-			   NULL) < 0)
-		warning(WARN_EVENT, "an assignment cannot be encoded");
-	return out_to_arena(&o, arena);
+
+	int rc = message_encode(&consumer_protocol_assignment_desc, ASSIGNMENT_VERSION, &a, &o,
+				NULL, err);
+
+	*out = out_to_arena(&o, arena);
+	return rc < 0 ? err_add(err, rc, "cannot encode an assignment") : 0;
 }

@@ -58,6 +58,7 @@ static void requests_for_many_topics_need_linear_memory(void **state)
 	struct assign_member member = {.assigned_count = TOPIC_COUNT};
 	struct assign_topic *topics;
 	struct position *list;
+	struct slice encoded;
 	struct arena arena;
 
 	(void)state;
@@ -74,7 +75,8 @@ static void requests_for_many_topics_need_linear_memory(void **state)
 			 TOPIC_COUNT);
 	assert_int_equal(offsets_fetch(&arena, 7, STR_LIT("g"), list, TOPIC_COUNT)->topics_count,
 			 TOPIC_COUNT);
-	assert_true(assignment_encode(&member, topics, &arena).len > TOPIC_COUNT);
+	assert_int_equal(assignment_encode(&member, topics, &arena, &encoded, NULL), 0);
+	assert_true(encoded.len > TOPIC_COUNT);
 	assert_in_range(arena.total_bytes, 0, (size_t)TOPIC_COUNT * BYTES_PER_POSITION_MAX);
 	arena_fini(&arena);
 }
