@@ -337,12 +337,15 @@ static int frame_end(struct run *run, int code)
 	return rc < 0 && code == EXIT_OK ? EXIT_FAILED : code;
 }
 
-static void frame_print_warning(void *ctx, const char *text)
+static void frame_print_warning(void *ctx, bool is_notice, const char *text)
 {
 	const struct run *run = ctx;
 
 	progress_hide();
-	print_error("%s: warning: %s\n", run->name, text);
+	if (is_notice)
+		output_note(run, "%s", text);
+	else
+		print_error("%s: warning: %s\n", run->name, text);
 }
 
 static int frame_start(const struct command *command, bool is_apache, const char *name, int argc,

@@ -282,10 +282,12 @@ static bool console_has_input(void *ctx)
 	return c->has_input;
 }
 
-static void console_warn(void *ctx, const char *text)
+static void console_warn(void *ctx, bool is_notice, const char *text)
 {
 	const struct console *c = ctx;
 
+	if (c->held_warnings && is_notice)
+		return;
 	if (c->held_warnings) {
 		out_printf(c->held_warnings, "%s: warning: ", c->run->name);
 		escape_terminal(c->held_warnings, str_of(text), ESCAPE_ONE_LINE);
@@ -293,7 +295,7 @@ static void console_warn(void *ctx, const char *text)
 		return;
 	}
 	prompt_hide(c->prompt);
-	c->outer_sink.print(c->outer_sink.ctx, text);
+	c->outer_sink.print(c->outer_sink.ctx, is_notice, text);
 }
 
 static enum signals_reaction console_signalled(void *ctx, int number)

@@ -39,6 +39,7 @@ static bool warning_is_first(uint64_t key)
 
 void warning_at(unsigned kind, const char *place, const char *fmt, ...)
 {
+	const bool is_notice = kind == WARN_NOTICE;
 	va_list args;
 	char *text;
 
@@ -57,9 +58,9 @@ void warning_at(unsigned kind, const char *place, const char *fmt, ...)
 		text = xrealloc(text, size);
 		say_redact(text, size, fmt);
 		if (sink.print && say_is_plain())
-			sink.print(sink.ctx, text);
-		else
-			say_text(SAY_WARN, place, fmt, text);
+			sink.print(sink.ctx, is_notice, text);
+		else if (!is_notice || say_enabled(SAY_INFO))
+			say_text(is_notice ? SAY_INFO : SAY_WARN, place, fmt, text);
 	}
 	free(text);
 }

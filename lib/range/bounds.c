@@ -15,7 +15,7 @@
 #include "wire/errors.h"
 
 #define PROBE_WINDOW_BYTES (2 * BATCH_MARKER_BYTES)
-#define SCAN_WARN_MS 5000
+#define SCAN_NOTICE_MS 5000
 
 /* The search for one time. The arrays are parallel. */
 struct time_search {
@@ -27,7 +27,7 @@ struct time_search {
 	struct position *at;       /* the results; -1: there is no such record */
 	int64_t *timestamps;       /* may be NULL */
 	bool *is_exact;
-	int64_t warn_at_ms;
+	int64_t notice_at_ms;
 };
 
 /* ---- Times -------------------------------------------------------------------------------- */
@@ -105,11 +105,10 @@ static void time_scan_progress(struct peek *peek)
 {
 	struct time_search *s = peek->ctx;
 
-	if (clock_mono_ms() < s->warn_at_ms || peek->finished_count == peek->count)
+	if (clock_mono_ms() < s->notice_at_ms || peek->finished_count == peek->count)
 		return;
-	s->warn_at_ms = INT64_MAX;
-	warning(WARN_EVENT,
-		"still reading to find the time, since the broker's lookup is not exact");
+	s->notice_at_ms = INT64_MAX;
+	notice("still reading to find the time, since the broker's lookup is not exact");
 }
 
 /* Advances each lower bound to the next record at or after the time, or sets it to -1. */
@@ -119,7 +118,7 @@ static int time_scan(struct time_search *s, struct err *err)
 	struct str denied = STR_NULL;
 
 	peek.progress = time_scan_progress;
-	s->warn_at_ms = clock_mono_ms() + SCAN_WARN_MS;
+	s->notice_at_ms = clock_mono_ms() + SCAN_NOTICE_MS;
 
 	int rc = peek.count > 0 ? peek_run(&peek, err) : 0;
 

@@ -151,9 +151,9 @@ static void test_commands_print_every_message(void **state UNUSED)
 	assert_int_equal(count_of(capture_stop(), "kavka: warning: skipped a record\n"), 100);
 }
 
-static void sink_print(void *ctx, const char *text)
+static void sink_print(void *ctx, bool is_notice, const char *text)
 {
-	fprintf(stderr, "%s<%s>\n", (const char *)ctx, text);
+	fprintf(stderr, "%s<%s>\n", is_notice ? "notice" : (const char *)ctx, text);
 }
 
 static void test_a_warning_is_repeated_unless_it_asks_not_to_be(void **state UNUSED)
@@ -169,14 +169,18 @@ static void test_a_warning_is_repeated_unless_it_asks_not_to_be(void **state UNU
 		warning(WARN_CONSEQUENCE | WARN_ONCE, "c%d", i);
 		warning(WARN_UNCHECKED | WARN_DISTINCT, "u%d", i / 2);
 	}
+	notice("n");
 	assert_string_equal(capture_stop(), "sink<e>\nsink<c0>\nsink<u0>\n"
 					    "sink<e>\n"
 					    "sink<e>\nsink<u1>\n"
-					    "sink<e>\nsink<c3>\nsink<u1>\n");
+					    "sink<e>\nsink<c3>\nsink<u1>\nnotice<n>\n");
 	/* A server logs it, whatever the sink. */
 	capture_start((struct say_options){.level = SAY_INFO});
 	warning(WARN_EVENT, "e");
 	assert_non_null(strstr(capture_stop(), " WARN " SAY_PLACE " e\n"));
+	capture_start((struct say_options){.level = SAY_INFO});
+	notice("n");
+	assert_non_null(strstr(capture_stop(), " INFO " SAY_PLACE " n\n"));
 	warning_redirect((struct warning_sink){0});
 }
 
