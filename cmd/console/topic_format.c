@@ -118,9 +118,8 @@ int topic_format_choose(struct console *c, enum serde_part part, const char **fo
 	if (topic_format_is_forced(c, part))
 		return 0;
 	/* The subject may be newer than the last lookup, or the registry may be back. */
-	if (!part_format_learned(p) &&
-	    (p->has_schema || !c->format.is_rechecked ||
-	     (c->format.is_unknown[part] && !p->has_plain && !*format))) {
+	if (!part_format_learned(p) && (p->has_schema || !c->format.is_rechecked ||
+					(c->format.is_unknown[part] && !p->has_plain))) {
 		c->format.is_rechecked = true;
 		topic_format_look_up(c);
 	}
@@ -137,7 +136,7 @@ int topic_format_choose(struct console *c, enum serde_part part, const char **fo
 			       "the topic's %ss have a schema: use \\format --%s-format registry "
 			       "(or string, for plain text)",
 			       name, name);
-	if (c->format.is_unknown[part] && !p->has_plain && !*format)
+	if (c->format.is_unknown[part] && !p->has_plain)
 		return err_set(err, E_INVALID,
 			       "the topic's %ss may have a schema: try again, or for plain text "
 			       "use \\format --%s-format string",

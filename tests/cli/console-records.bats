@@ -63,10 +63,13 @@ session()
 }
 
 @test "console: an empty topic gets no plain text while the registry is down" {
+	k topics create "$T-b" --partitions 1 --wait
 	console --registry "http://127.0.0.1:$("$support_dir/free-ports" 1)"
 	enter tea 'may have a schema' '> tea'
 	pastes $'\\format --value-format string\ntea\n'
 	sees_like '*0@0 tea* (string)>'
+	enter "\\topic $T-b" '' "$P-b (string)>"
+	enter rum 'may have a schema' '> rum'
 }
 
 @test "console: without a registry, serialized records are not answered with plain text" {
