@@ -33,26 +33,33 @@ static const struct {
 
 enum path_role { PATH_READ, PATH_ENTERED, PATH_DELETED };
 
-struct seen_address {
+struct seen_schema {
 	struct map_node node;
-	const void *address;
+	const void *root;
+};
+
+/* A value that the program reaches. A type may occur at several places, so only the path tells
+ * them apart. Each branch of an `if` has paths of its own, since the others do not run with it. */
+struct reached {
+	struct decoded_shape shape;
+	const char *path;
 };
 
 struct jq_schema {
 	struct arena arena;
 	struct jq_expr *program;
 	void (*warn)(const char *text);
-	struct map seen; /* of struct seen_address, by root */
+	struct map seen; /* of struct seen_schema, by root */
 	const void *last_root;
-	struct map deleted;   /* the schemas' fields that del() names, by the address of the name */
+	struct map deleted;   /* the paths of the schemas' fields that del() names */
 	bool has_all_deleted; /* of the current schema */
 	const char *misspelling;
 };
 
 static struct decoded_shape check_expr(struct jq_schema *c, struct jq_expr *expr,
 				       struct decoded_shape input);
-static struct decoded_shape check_deletions(struct jq_schema *c, const struct jq_expr *expr,
-					    struct decoded_shape input, enum path_role role);
+static struct reached check_deletions(struct jq_schema *c, const struct jq_expr *expr,
+				      struct reached input, enum path_role role);
 
 struct jq_schema *jq_schema_new(const char *program, void (*warn)(const char *text))
 {
@@ -86,15 +93,16 @@ void jq_schema_check(struct jq_schema *check, const struct decoded_shape *input)
 	if (map_get(&check->seen, &root, sizeof(root)))
 		return;
 
-	struct seen_address *seen = arena_zalloc(&check->arena, sizeof(*seen));
+	struct seen_schema *seen = arena_zalloc(&check->arena, sizeof(*seen));
+	const struct reached top = {*input, ""};
 
-	seen->address = root;
-	map_put(&check->seen, &seen->node, &seen->address, sizeof(root));
+	seen->root = root;
+	map_put(&check->seen, &seen->node, &seen->root, sizeof(root));
 	check_expr(check, check->program, *input);
 	check->has_all_deleted = false;
-	check_deletions(check, check->program, *input, PATH_READ);
+	check_deletions(check, check->program, top, PATH_READ);
 	check->has_all_deleted = true;
-	check_deletions(check, check->program, *input, PATH_READ);
+	check_deletions(check, check->program, top, PATH_READ);
 }
 
 const char *jq_schema_misspelling(const struct jq_schema *check)
@@ -233,22 +241,24 @@ static struct decoded_shape check_expr(struct jq_schema *c, struct jq_expr *expr
 	return (struct decoded_shape){0};
 }
 
-static void check_deleted_member(struct jq_schema *c, const struct decoded_shape *object,
-				 struct str name, enum path_role role)
+static void check_deleted_member(struct jq_schema *c, const struct reached *object, struct str name,
+				 enum path_role role)
 {
-	const struct near near = nearest_member(c, object, name);
+	const struct near near = nearest_member(c, &object->shape, name);
 	struct decoded_shape member;
 
-	if (!near.best || map_get(&c->deleted, &near.best, sizeof(near.best)))
+	if (!near.best)
 		return;
-	if (near.best_distance == 0 && role == PATH_DELETED) {
-		struct seen_address *field = arena_zalloc(&c->arena, sizeof(*field));
 
-		field->address = near.best;
-		map_put(&c->deleted, &field->node, &field->address, sizeof(field->address));
-	}
+	const char *path = arena_printf(&c->arena, "%s.%s", object->path, near.best);
+
+	if (map_get(&c->deleted, path, strlen(path)))
+		return;
+	if (near.best_distance == 0 && role == PATH_DELETED)
+		map_put(&c->deleted, arena_zalloc(&c->arena, sizeof(struct map_node)), path,
+			strlen(path));
 	if (c->has_all_deleted && name.len >= MISSPELLED_LEN_MIN &&
-	    !decoded_member(object, name, &member))
+	    !decoded_member(&object->shape, name, &member))
 		c->misspelling =
 			arena_printf(&c->arena,
 				     "del() names the field '%s', but the schema has '%s', "
@@ -257,11 +267,11 @@ static void check_deleted_member(struct jq_schema *c, const struct decoded_shape
 }
 
 /* Follows the input through the stages that keep its shape, and the paths of del(). */
-static struct decoded_shape check_deletions(struct jq_schema *c, const struct jq_expr *expr,
-					    struct decoded_shape input, enum path_role role)
+static struct reached check_deletions(struct jq_schema *c, const struct jq_expr *expr,
+				      struct reached input, enum path_role role)
 {
 	const bool is_entered = role == PATH_DELETED && expr->kind != JQ_COMMA;
-	struct decoded_shape left = input, member = {0};
+	struct reached left = input, member = {.path = ""};
 
 	if (expr->left)
 		left = check_deletions(c, expr->left, input, is_entered ? PATH_ENTERED : role);
@@ -275,17 +285,22 @@ static struct decoded_shape check_deletions(struct jq_schema *c, const struct jq
 	case JQ_VALUES:
 	case JQ_ASSIGN: return input;
 	case JQ_ELEMENT:
-	case JQ_ITERATE: return decoded_items(&left);
+	case JQ_ITERATE: return (struct reached){decoded_items(&left.shape), left.path};
 	case JQ_PIPE: return check_deletions(c, expr->right, left, role);
 	case JQ_COMMA: check_deletions(c, expr->right, input, role); break;
 	case JQ_IF:
-		for (const struct jq_item *item = expr->items; item; item = item->next)
-			check_deletions(c, item->value, input, role);
+		for (const struct jq_item *item = expr->items; item; item = item->next) {
+			const char *path =
+				arena_printf(&c->arena, "%s %p", input.path, (void *)item);
+
+			check_deletions(c, item->value, (struct reached){input.shape, path}, role);
+		}
 		break;
 	case JQ_MEMBER:
 		if (role != PATH_READ)
 			check_deleted_member(c, &left, expr->name, role);
-		decoded_member(&left, expr->name, &member);
+		decoded_member(&left.shape, expr->name, &member.shape);
+		member.path = arena_printf(&c->arena, "%s.%.*s", left.path, STR(expr->name));
 		break;
 	default: break;
 	}

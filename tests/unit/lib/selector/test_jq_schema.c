@@ -107,11 +107,46 @@ static void protobuf_is_checked_in_the_style_that_it_is_decoded_in(void **state 
 	protobuf_schema_free(schema);
 }
 
+static void only_the_same_field_excuses_a_similar_deletion(void **state UNUSED)
+{
+	static const char text[] =
+		"syntax = 'proto3'; message Address { string street = 1; }"
+		"message User { Address home = 1; Address work = 2; string email = 3; }";
+	static const struct {
+		const char *program;
+		bool is_misspelled;
+	} cases[] = {
+		{"del(.home.street, .work.stret)", true},
+		{"del(.home.street, .home.street2)", false},
+		{"del(.home.street) | .home | del(.street2)", false},
+		{"if .home then del(.email) else del(.emial) end", true},
+		{"if .home then del(.email, .email2) else . end", false},
+	};
+	struct protobuf_schema *schema = protobuf_schema_new();
+
+	assert_int_equal(protobuf_schema_add(schema, NULL, text, NULL), 0);
+	protobuf_schema_link(schema);
+
+	const struct decoded_shape shape = decoded_of_protobuf(
+		protobuf_schema_any(schema, STR_LIT("User")), PROTOBUF_READABLE);
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct jq_schema *check = jq_schema_new(cases[i].program, keep_warning);
+
+		jq_schema_check(check, &shape);
+		if ((jq_schema_misspelling(check) != NULL) != cases[i].is_misspelled)
+			fail_msg("%s", cases[i].program);
+		jq_schema_free(check);
+	}
+	protobuf_schema_free(schema);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(avro_is_checked_in_the_style_that_it_is_decoded_in),
 		cmocka_unit_test(protobuf_is_checked_in_the_style_that_it_is_decoded_in),
+		cmocka_unit_test(only_the_same_field_excuses_a_similar_deletion),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
