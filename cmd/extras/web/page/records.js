@@ -221,10 +221,12 @@ function withoutTombstones(options, records) {
 	const count = records.filter(({ value }) => value !== null).length;
 
 	if (count === records.length) return options;
+	if (count === 0) throw new Error("These records are tombstones, which have no CSV row.");
 	return {
 		...options,
 		grep: options.grep || "^",
-		"max-messages": options["max-messages"] && Math.max(count, 1),
+		tail: options.tail && count,
+		"max-messages": options["max-messages"] && count,
 	};
 }
 
