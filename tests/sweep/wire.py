@@ -60,7 +60,7 @@ def api_name(frame):
 
 
 class Request:
-    """Only for flexible versions. A struct is read as a list of (type, value)."""
+    """A struct is read as a list of (type, value)."""
 
     def __init__(self, frame):
         self.input = io.BytesIO(frame)
@@ -75,7 +75,6 @@ class Request:
         if self.is_flexible:
             header += b"\0"
         if depth:
-            assert self.is_flexible
             self._skip_tags()
             asked = self._read_struct(self.schema)
         return header + self._write_struct(self.response_schema, asked, ERROR_CODES[error], depth)
@@ -87,8 +86,13 @@ class Request:
         byte = self.input.read(1)[0]
         return byte if byte < 128 else byte - 128 + (self._read_varint() << 7)
 
+    def _read_count(self, kind):
+        if self.is_flexible:
+            return self._read_varint() - 1
+        return self._unpack("h" if kind == "string" else "i")[0]
+
     def _skip_tags(self):
-        for _ in range(self._read_varint()):
+        for _ in range(self._read_varint() if self.is_flexible else 0):
             self._read_varint()
             self.input.read(self._read_varint())
 
@@ -100,16 +104,16 @@ class Request:
     def _read(self, schema, kind):
         if kind in FORMATS:
             return self._unpack(FORMATS[kind])[0]
-        count = max(self._read_varint() - 1, 0)
+        count = max(self._read_count(kind), 0)
         if not kind.startswith("[]"):
             return self.input.read(count)
         if schema.children:
             return [self._read_struct(schema) for _ in range(count)]
         return [[(kind[2:], self._read(schema, kind[2:]))] for _ in range(count)]
 
-    def _write_count(self, count):
+    def _write_count(self, count, kind):
         if not self.is_flexible:
-            return struct.pack(">i", count)
+            return struct.pack(">h" if kind == "string" else ">i", count)
         out, value = b"", count + 1
         while value >= 128:
             out, value = out + bytes([value & 127 | 128]), value >> 7
@@ -125,7 +129,7 @@ class Request:
                 value = next((value for kind, value in asked if kind == f.type), None)
             if f.type.startswith("[]") and depth:
                 items = next(value for kind, value in asked if kind.startswith("[]"))
-                out += self._write_count(len(items))
+                out += self._write_count(len(items), f.type)
                 out += b"".join(self._write_struct(f, item, code, depth - 1) for item in items)
             else:
                 out += self._write(f, value)
@@ -138,5 +142,5 @@ class Request:
         if schema.type[0].isupper():
             return b"\xff"  # a null struct
         if schema.name == "ErrorMessage":
-            return self._write_count(-1)
-        return self._write_count(len(value or b"")) + (value or b"")
+            return self._write_count(-1, schema.type)
+        return self._write_count(len(value or b""), schema.type) + (value or b"")
