@@ -98,7 +98,7 @@ ids_have_expired()
 	run_jobs()
 	{
 		kav_b consumer "$T" -G "$T-job" --from-beginning --exit --exec 'cat >>handled'
-		kav_b copy "$T" "$T-copy" --keep-progress 1d
+		kav_b copy "$T" "$T-copy"
 		kav_b copy "$T" --to-origin
 	}
 	letter() { kav_b producer "$T" --header "kafka_dlt-original-topic=$T-origin" --value "$1"; }
@@ -109,7 +109,7 @@ ids_have_expired()
 	background quiet consumer "$T" -p 0 -G "$T-quiet" --from-beginning
 	wait_for 60 kav_b wait --once -g "$T-quiet" -t "$T" --caught-up
 	run_jobs
-	kav_b copy "$T" "$T-plain" -G "$T-plain"
+	kav_b consumer "$T" -G "$T-plain" --from-beginning --exit
 	wait_for 180 lacks_line "$T-plain" kav_b groups list
 	kav_b wait --once -g "$T-quiet" -t "$T" --caught-up
 	letter 2
@@ -117,6 +117,4 @@ ids_have_expired()
 	[ "$(xargs <handled)" = "1 2" ]
 	has "$T-copy" "1 2"
 	has "$T-origin" "1 2"
-	run -0 kav_b copy "$T" "$T-plain" -G "$T-plain" --quiet
-	out_has "unless --keep-progress extends that"
 }
