@@ -141,6 +141,26 @@ static int reading_await_coordinators(struct groups_reading *r, struct client *c
 	}
 }
 
+static struct position *reading_offsets_partitions(const struct groups_reading *r)
+{
+	struct position *at = arena_array(r->arena, r->partition_count + 1, sizeof(*at));
+
+	for (size_t i = 0; i < r->partition_count; i++)
+		at[i] = (struct position){.topic = STR_LIT(OFFSETS_TOPIC), .partition = (int32_t)i};
+	return at;
+}
+
+/* Apache's broker reports itself as a leader before it has opened its logs, which can take seconds.
+ * Meanwhile it lists no groups, without an error, but it does refuse to list offsets. */
+static int reading_await_logs(const struct groups_reading *r, struct client *client,
+			      struct err *err)
+{
+	if (r->partition_count == 0)
+		return 0;
+	return reader_list_offsets(client, OFFSET_BEGINNING, false, reading_offsets_partitions(r),
+				   r->partition_count, err);
+}
+
 /* The brokers respond at different times, so a group whose coordinator moves in between may be in
  * no response. A second round finds it, and also the groups that had no coordinator in the
  * first. */
@@ -150,6 +170,8 @@ static int reading_list(struct groups_reading *r, struct client *client, struct 
 
 	if (rc == 0)
 		rc = reading_await_coordinators(r, client, err);
+	if (rc == 0)
+		rc = reading_await_logs(r, client, err);
 	return rc < 0 ? rc : group_list_add(&r->listed, client, r->arena, err);
 }
 
@@ -171,8 +193,8 @@ static int reading_find_transactions(struct groups_reading *r, struct client *cl
 {
 	const struct transfer *t = r->last_run;
 	size_t count = r->partition_count;
-	struct position *high = arena_array(r->arena, 2 * count + 1, sizeof(*high));
-	struct position *stable = high + count;
+	struct position *high = reading_offsets_partitions(r);
+	struct position *stable = reading_offsets_partitions(r);
 	struct position *named = arena_array(r->arena, t->part_count + 1, sizeof(*named));
 	int rc;
 
@@ -180,9 +202,6 @@ static int reading_find_transactions(struct groups_reading *r, struct client *cl
 		named[i] = (struct position){.topic = t->parts[i]->pub.topic->name,
 					     .partition = t->parts[i]->pub.index};
 	r->named = named;
-	for (size_t i = 0; i < count; i++)
-		high[i] = stable[i] =
-			(struct position){.topic = STR_LIT(OFFSETS_TOPIC), .partition = (int32_t)i};
 	rc = reader_list_offsets(client, OFFSET_END, false, high, count, err);
 	if (rc == 0)
 		rc = reader_list_offsets(client, OFFSET_END, true, stable, count, err);

@@ -254,6 +254,13 @@ connections_to()
 	out_has "the offsets of 1 group"
 }
 
+@test "backup: waits for a coordinator that lists no groups until it has opened its logs" {
+	new_topic "$T"
+	commit "$T" 0
+	run -0 python3 "$BATS_TEST_DIRNAME/opening_broker.py" "$BROKER" backup b --topic "$T"
+	out_has "the offsets of 1 group"
+}
+
 @test "backup: waits for a group coordinator, and keeps the saved offsets without one" {
 	lab() { kav lab "$@" --dir lab 3>&-; }
 	lab up 2 --controllers 1 --port 0 --direct --no-profile --config kavka.shards=1 \
