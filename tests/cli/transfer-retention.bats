@@ -26,11 +26,11 @@ aged()
 save() { a backup saved --topic "$T.*"; }
 trim() { a delete-records --topic "$1" --before "$2"; }
 
-# commit GROUP OFFSET: also below the log start offset.
+# commit GROUP OFFSET: also below the log start offset. `api` does not wait for a new coordinator.
 commit()
 {
-	a api OffsetCommit --version 8 --coordinator "$1" "{\"groupId\": \"$1\", \"topics\":
-		[{\"name\": \"$T\", \"partitions\": [{\"committedOffset\": $2}]}]}"
+	wait_for 60 a api OffsetCommit --version 8 --coordinator "$1" "{\"groupId\": \"$1\",
+		\"topics\": [{\"name\": \"$T\", \"partitions\": [{\"committedOffset\": $2}]}]}"
 }
 
 # limit SIDE TOPIC CONFIG
