@@ -13,7 +13,7 @@
 #include "base/mem.h"
 #include "client/admin/admin.h"
 
-#define SLOT_COUNT_MIN 1024
+#define SLOT_COUNT_MIN 64
 
 /* ---- The set: linear probing, and 0 for a free slot ------------------------------------------ */
 
@@ -84,6 +84,22 @@ static bool keys_remove(struct held_keys *keys, uint64_t hash)
 	}
 }
 
+static void keys_fini(struct copying *c, struct held_keys *keys)
+{
+	c->key_bytes -= keys->slot_count * sizeof(uint64_t);
+	free(keys->slots);
+	*keys = (struct held_keys){0};
+}
+
+static void keys_absorb(struct copying *c, struct held_keys *keys, struct held_keys *from)
+{
+	keys->is_full |= from->is_full;
+	for (size_t i = 0; i < from->slot_count; i++)
+		if (from->slots[i] != 0)
+			keys_add(c, keys, from->slots[i]);
+	keys_fini(c, from);
+}
+
 static int keys_check(const struct copy_target *to, struct err *err)
 {
 	if (!to->keys.is_full)
@@ -97,14 +113,15 @@ static int keys_check(const struct copy_target *to, struct err *err)
 
 struct key_scan {
 	struct copying *copying;
-	struct copy_target *target;
-	const struct position *stable; /* the last stable offsets, by partition */
+	/* By partition: added partitions move keys, and a tombstone deletes only in its own. */
+	struct held_keys *keys;
+	const struct position *stable; /* the last stable offsets */
 };
 
 static void scan_visit(struct peek_target *t, const struct batch *b UNUSED, const struct record *r)
 {
 	const struct key_scan *scan = t->owner;
-	struct held_keys *keys = &scan->target->keys;
+	struct held_keys *keys = &scan->keys[t->partition];
 
 	if (!r || !r->key.data)
 		return;
@@ -138,7 +155,8 @@ static int target_scan(struct copying *c, struct copy_target *to, struct arena *
 	if (rc != 0)
 		return rc;
 
-	struct key_scan scan = {c, to, stable};
+	struct key_scan scan = {c, xcalloc((size_t)to->partition_count, sizeof(*scan.keys)),
+				stable};
 
 	peek.targets = arena_array(arena, (size_t)to->partition_count, sizeof(*peek.targets));
 	for (int32_t i = 0; i < to->partition_count; i++)
@@ -150,6 +168,9 @@ static int target_scan(struct copying *c, struct copy_target *to, struct arena *
 				.record_count = ends[i].offset - starts[i].offset,
 				.owner = &scan};
 	rc = peek.count > 0 ? peek_run(&peek, err) : 0;
+	for (int32_t i = 0; i < to->partition_count; i++)
+		keys_absorb(c, &to->keys, &scan.keys[i]);
+	free(scan.keys);
 	for (const struct peek_target *t = peek.targets; rc == 0 && t < peek.targets + peek.count;
 	     t++) {
 		if (t->error == KERR_TOPIC_AUTHORIZATION_FAILED)
@@ -160,13 +181,6 @@ static int target_scan(struct copying *c, struct copy_target *to, struct arena *
 	return rc;
 }
 
-static void target_forget(struct copying *c, struct copy_target *to)
-{
-	c->key_bytes -= to->keys.slot_count * sizeof(uint64_t);
-	free(to->keys.slots);
-	to->keys = (struct held_keys){0};
-}
-
 /* What this transaction has sent must be in the log first. */
 static int target_load(struct copying *c, struct copy_target *to, struct err *err)
 {
@@ -175,7 +189,7 @@ static int target_load(struct copying *c, struct copy_target *to, struct err *er
 
 	if (rc < 0)
 		return rc;
-	target_forget(c, to);
+	keys_fini(c, &to->keys);
 	to->keys.assignment_number = c->assignment_number;
 	arena_init(&arena);
 	rc = target_scan(c, to, &arena, err);
@@ -218,5 +232,5 @@ int deletes_take_key(struct copying *c, struct copy_target *to, struct slice key
 void deletes_forget(struct copying *c)
 {
 	for (size_t i = 0; i < c->known_count; i++)
-		target_forget(c, c->known[i]->target);
+		keys_fini(c, &c->known[i]->target->keys);
 }

@@ -74,6 +74,22 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	done
 }
 
+@test "copy: a key that was deleted in one partition, and lives in another, is deleted there too" {
+	put_in() { printf '%s\n' "${@:2}" | a producer "$T" -p "$1" -K: --null-marker '' --quiet; }
+
+	table "$T"
+	put_in 0 x:9 x:
+	put_in 1 y:9 y:
+	a copy "$T" "$T-to" --grep 9
+	put_in 0 y:9
+	put_in 1 x:9
+	a copy "$T" "$T-to" --grep 9
+	put_in 0 y:1
+	put_in 1 x:1
+	a copy "$T" "$T-to" --grep 9
+	[ "$(log "$T-to")" = "x=9 x= x=9 x= y=9 y= y=9 y=" ]
+}
+
 @test "copy: a filter on keys, and a target that is not compacted, get no other tombstones" {
 	table "$T"
 	a topics create "$T-log" -p 1 --wait --config retention.ms=-1
