@@ -10,6 +10,7 @@ from question import (
     expect_printed,
     expect_written,
     in_partition_order,
+    without_deletions,
 )
 from values import random_filter
 
@@ -175,10 +176,12 @@ def copy(q):
     start, until, bounds = q.reached_range()
     selection = random_filter(q.rng, q.topic.encoding)
     decoding = q.topic.encoding.options if "--jq" in selection.options else []
-    records = selection.select(q.topic.read(start, until, read_committed=True))
+    read = q.topic.read(start, until, read_committed=True)
+    records = selection.select(read)
     [summary] = q.json("copy", q.topic.name, q.name, *bounds, *decoding, *selection.options,
                        statuses=job_statuses(q))
-    expect_written(q.system.read_target(q.name, len(q.topic.partitions)), records)
+    written = q.system.read_target(q.name, len(q.topic.partitions))
+    expect_written(without_deletions(written, q.topic, read, records), records)
     expect("number of records", summary["records"], len(records))
 
 

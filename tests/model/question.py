@@ -145,6 +145,17 @@ def expect_printed(rows, records, is_decoded):
                (r.timestamp, r.key, r.headers, r.document if is_decoded else r.value))
 
 
+def without_deletions(messages, topic, read, selected):
+    """A filtered copy of a compacted topic deletes a key that it has copied, at a later record that
+    does not pass. If that is in another partition, it depends on the order of reading."""
+    keys = {r.key for r in selected if topic.is_compacted}
+    kept = {(r.partition, r.timestamp, r.key) for r in selected if r.value is None}
+    dropped = {(r.partition, r.timestamp, r.key) for r in read
+               if r.key in keys and r not in selected} - kept
+    return [m for m in messages if m.value() is not None
+            or (m.partition(), m.timestamp()[1], text(m.key())) not in dropped]
+
+
 def expect_written(messages, records):
     """Compares the messages of a target topic, which have new offsets, with the model's records."""
     expect("records (partition@time)",
