@@ -56,7 +56,13 @@ def bulk(bench):
 
 
 def transactions(bench):
-    add_rate(bench, "transactions", librdkafka("transactions", 4), 4)
+    load = librdkafka("transactions", 4)
+    add_rate(bench, "transactions", load, 4)
+    with running(slow_broker(bench, "slow-transactions")) as slow:
+        results = bench.rounds(lambda broker, name: {
+            "ms": 1000 / load(Topic(bench.workloads, broker, name, 4))}, slow)
+    bench.figures.add(f"a transaction's time in syncs of {SLOW_SYNC_MS} ms",
+                      columns(results, lambda r: r["ms"] / SLOW_SYNC_MS), "")
 
 
 def single(bench):
@@ -75,6 +81,16 @@ def running(*brokers):
         yield brokers
 
 
+def slow_broker(bench, directory):
+    slow = Kavka(bench.options, bench.directory / directory)
+    delay_path = bench.directory / "slow-sync"
+    delay_path.write_bytes(bytes(SLOW_SYNC_MS))
+    library = bench.options.build / "libslow_sync.so"
+    require(library.exists(), "build the target bench first")
+    slow.prefix = ["env", f"LD_PRELOAD={library}", f"SLOW_SYNC_FILE={delay_path}"]
+    return slow
+
+
 def median_latency(bench, broker, topic, partitions, requests):
     return bench.program("acks", broker, topic, partitions, requests)["ack_us"]["p50"]
 
@@ -88,16 +104,10 @@ def latency(bench):
             "us": median_latency(bench, broker, topic, 1, LATENCY_REQUESTS)}, contenders)
     bench.figures.add("one client, median", columns(results, "us"), "us")
 
-    slow = Kavka(bench.options, bench.directory / "slow-syncs")
-    delay_path = bench.directory / "slow-sync"
-    delay_path.write_bytes(bytes(SLOW_SYNC_MS))
-    library = bench.options.build / "libslow_sync.so"
-    require(library.exists(), "build the target bench first")
-    slow.prefix = ["env", f"LD_PRELOAD={library}", f"SLOW_SYNC_FILE={delay_path}"]
-    with running(slow):
+    with running(slow_broker(bench, "slow-syncs")) as slow:
         results = bench.rounds(lambda broker, topic: {
             count: median_latency(bench, broker, f"{topic}-{count}", count, SLOW_REQUESTS)
-            for count in (1, 100)}, [slow])
+            for count in (1, 100)}, slow)
     one, hundred = columns(results, 1), columns(results, 100)
     bench.figures.add(f"syncs of {SLOW_SYNC_MS} ms, requests for 1 partition", one, "us")
     bench.figures.add("  for 100 partitions", hundred, "us")
