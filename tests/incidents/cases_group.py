@@ -31,7 +31,8 @@ def group_crash_loop(s):
     s.member("worker-a")
 
 
-@incident(OF_CLUSTER, "crash-loop", "offset 12 of payments-0", needs="DescribeConfigs on the cluster")
+@incident(OF_CLUSTER, "crash-loop", "offset 12 of payments-0",
+          needs="DescribeConfigs on the cluster")
 def group_crash_loop_without_names(s):
     s.start(group_initial_rebalance_delay_ms=1000)
     s.create()
