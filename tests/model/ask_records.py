@@ -7,10 +7,10 @@ from question import (
     EXIT_PARTIAL,
     PATIENT,
     expect,
+    expect_filtered_table,
     expect_printed,
     expect_written,
     in_partition_order,
-    without_deletions,
 )
 from values import random_filter
 
@@ -181,7 +181,10 @@ def copy(q):
     [summary] = q.json("copy", q.topic.name, q.name, *bounds, *decoding, *selection.options,
                        statuses=job_statuses(q))
     written = q.system.read_target(q.name, len(q.topic.partitions))
-    expect_written(without_deletions(written, q.topic, read, records), records)
+    if q.topic.is_compacted and selection.options:
+        expect_filtered_table(written, read, records)
+        return
+    expect_written(written, records)
     expect("number of records", summary["records"], len(records))
 
 

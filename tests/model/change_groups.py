@@ -170,8 +170,11 @@ def reset(c):
                            for key in named or (commits if is_relative else whole)}
             if (("group", name) not in c.before and not creates) or (needs_offsets and not commits):
                 plans[name] = {("missing", 0): None}
+    lacks_source = "--to-group" in c.words and any(("missing", 0) in p for p in plans.values())
     plans = keep_readers(c, plans, active)
     failed = [name for name in plans if name == active or None in plans[name].values()]
+    if lacks_source:
+        failed = failed or names
     offsets = {("offset", *key, name): offset for name in plans if name not in failed
                for key, offset in plans[name].items()}
     c.perform("--execute")

@@ -145,15 +145,17 @@ def expect_printed(rows, records, is_decoded):
                (r.timestamp, r.key, r.headers, r.document if is_decoded else r.value))
 
 
-def without_deletions(messages, topic, read, selected):
-    """A filtered copy of a compacted topic deletes a key that it has copied, at a later record that
-    does not pass. If that is in another partition, it depends on the order of reading."""
-    keys = {r.key for r in selected if topic.is_compacted}
-    kept = {(r.partition, r.timestamp, r.key) for r in selected if r.value is None}
-    dropped = {(r.partition, r.timestamp, r.key) for r in read
-               if r.key in keys and r not in selected} - kept
-    return [m for m in messages if m.value() is not None
-            or (m.partition(), m.timestamp()[1], text(m.key())) not in dropped]
+def expect_filtered_table(messages, read, selected):
+    """A filtered copy of a compacted topic has the values that pass, and deletes a key that stops
+    passing. For a key in several partitions, the tombstones depend on the order of reading."""
+    expect_written([m for m in messages if m.value() is not None],
+                   [r for r in selected if r.value is not None])
+    written = {text(m.key()): m.value() for m in messages}
+    expect("revealed keys", set(written) - {r.key for r in selected}, set())
+    for key, last in {r.key: r for r in read}.items():
+        if all(r.partition == last.partition for r in read if r.key == key):
+            expect(f"last value of {key}", written.get(key),
+                   last.value if last in selected else None)
 
 
 def expect_written(messages, records):
