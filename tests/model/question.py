@@ -89,7 +89,7 @@ class Question:
         env = (options.pop("env", None) or self.system.env) | {"TZ": self.zone}
         done = self.system.kavka(*words, status=None, seconds=2 * WAIT_S, env=env, **options)
         self.transcript += done.stderr.splitlines()
-        if "libjq rounds integers" in done.stderr and done.returncode != 0:
+        if "libjq rounds integers" in done.stderr:
             raise Inexact
         if done.returncode not in statuses:
             raise Failed(f"exit status {done.returncode}, expected one of {statuses}")
