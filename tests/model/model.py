@@ -127,9 +127,9 @@ class Partition:
                 if self.is_within(r, start, until, read_committed)]
 
     def hidden(self, start=BEGINNING, until=END):
-        """The committed records of the range that follow an open transaction. An end that is
-        relative to the log's would advance with its commit."""
-        if until.prefix == "-":
+        """The committed records of the range that follow an open transaction. -N counts from the
+        readable end, unless the transaction leaves nothing to read."""
+        if until.prefix == "-" and self.last_stable_offset <= self.start:
             until = Position("", self.end - until.number)
         return [r for r in self.records if r.offset >= self.last_stable_offset and
                 r.outcome is Outcome.COMMITTED and self.is_within(r, start, until, True)]
