@@ -414,6 +414,13 @@ sends()
 	sees_like '*groups> kavka consumer visits --group counters &'
 	keys Enter
 	sees_like '*The group has one member, which reads both partitions.*groups>'
+	# A new member looks up the end after its assignment. Its first commit shows that it has.
+	has_commit()
+	{
+		"$KAVKA_BIN" groups describe counters --json |
+			jq -e '[.offsets[].currentOffset] == [0, 0]'
+	}
+	wait_for 60 has_commit
 	echo hello | "$KAVKA_BIN" producer visits
 	sees_like $'*\n\\[1] hello\ngroups>'
 	text "kill %1"
