@@ -91,10 +91,14 @@ static void keys_fini(struct copying *c, struct held_keys *keys)
 	*keys = (struct held_keys){0};
 }
 
+/* Grows first: hashes in the order of their slots would pile up in a table that is too small for
+ * them all, which takes quadratic time. */
 static void keys_absorb(struct copying *c, struct held_keys *keys, struct held_keys *from)
 {
 	keys->is_full |= from->is_full;
-	for (size_t i = 0; i < from->slot_count; i++)
+	while (!keys->is_full && keys->count + from->count > keys->slot_count / 4 * 3)
+		keys->is_full = !keys_grow(c, keys);
+	for (size_t i = 0; !keys->is_full && i < from->slot_count; i++)
 		if (from->slots[i] != 0)
 			keys_add(c, keys, from->slots[i]);
 	keys_fini(c, from);
