@@ -52,9 +52,9 @@ static int copy_send(struct copying *c, const struct copy_part *part, const stru
 	int rc = 0;
 
 	if (record.value.data) {
-		rc = deletes_note_value(c, target, record.key, err);
+		rc = deletes_note_value(c, target, to.partition, record.key, err);
 	} else if (deletes_apply(c, target)) {
-		rc = deletes_take_key(c, target, record.key, err);
+		rc = deletes_take_key(c, target, to.partition, record.key, err);
 		if (rc == 0)
 			return 0;
 	}

@@ -479,12 +479,12 @@ void ids_drop_header(struct copying *c, struct record *r, enum serde_part part);
 /* deletes.c */
 /* Whether a tombstone is written exactly if deletes_take_key() finds its key. */
 bool deletes_apply(const struct copying *c, const struct copy_target *to);
-/* For each value that is sent. */
-MUST_USE int deletes_note_value(struct copying *c, struct copy_target *to, struct slice key,
-				struct err *err);
+/* For each value that is sent. `partition` is from placement_choose(). */
+MUST_USE int deletes_note_value(struct copying *c, struct copy_target *to, int32_t partition,
+				struct slice key, struct err *err);
 /* 1: the target holds the key, and the caller sends a tombstone. 0, or an error. May wait. */
-MUST_USE int deletes_take_key(struct copying *c, struct copy_target *to, struct slice key,
-			      struct err *err);
+MUST_USE int deletes_take_key(struct copying *c, struct copy_target *to, int32_t partition,
+			      struct slice key, struct err *err);
 /* At the end of a session. */
 void deletes_forget(struct copying *c);
 

@@ -6,6 +6,10 @@
  * first fails, and kept up to date from then on. They are read again after an abort, and after a
  * rebalance, which brings keys that another member has written.
  *
+ * Added partitions move keys, so several partitions may have a value of one key. A tombstone
+ * deletes only the value in its own partition. The target holds the key until none is left, and
+ * until then each record that fails gets a tombstone.
+ *
  * An open transaction may still commit or abort, so its values count, and its tombstones do not. At
  * worst a key is deleted twice. */
 #include "cmd/copy/copy_int.h"
@@ -13,13 +17,19 @@
 #include "base/mem.h"
 #include "client/admin/admin.h"
 
-#define SLOT_COUNT_MIN 64
+#define SLOT_COUNT_MIN 1024
+/* The bits of a hash below this one choose its slot. */
+#define PARTITION_SHIFT 40
 
 /* ---- The set: linear probing, and 0 for a free slot ------------------------------------------ */
 
-static uint64_t key_hash(struct slice key)
+/* The hashes of one key differ only in their high bits, so they are in one run of slots. */
+static uint64_t key_hash(struct slice key, int32_t partition)
 {
-	return MAX(hash_bytes(key.data, key.len), UINT64_C(1));
+	const uint64_t hash = hash_bytes(key.data, key.len);
+	const bool may_become_zero = hash % (UINT64_C(1) << PARTITION_SHIFT) == 0;
+
+	return (hash + may_become_zero) ^ ((uint64_t)partition << PARTITION_SHIFT);
 }
 
 /* The slot that has the hash, or else the free one for it. */
@@ -30,6 +40,21 @@ static size_t keys_find(const struct held_keys *keys, uint64_t hash)
 	while (keys->slots[index] != 0 && keys->slots[index] != hash)
 		index = (index + 1) & (keys->slot_count - 1);
 	return index;
+}
+
+static bool keys_have_anywhere(const struct held_keys *keys, struct slice key,
+			       int32_t partition_count)
+{
+	const uint64_t hash = key_hash(key, 0), mask = keys->slot_count - 1;
+
+	for (size_t i = hash & mask; keys->count > 0 && keys->slots[i] != 0; i = (i + 1) & mask) {
+		const uint64_t difference = keys->slots[i] ^ hash;
+
+		if (difference % (UINT64_C(1) << PARTITION_SHIFT) == 0 &&
+		    difference >> PARTITION_SHIFT < (uint64_t)partition_count)
+			return true;
+	}
+	return false;
 }
 
 /* False if the old and the new slots together would exceed options.memory_bytes_max. */
@@ -63,13 +88,13 @@ static void keys_add(struct copying *c, struct held_keys *keys, uint64_t hash)
 	*slot = hash;
 }
 
-/* Whether it was there. The rest of its run is inserted again, so that no search ends early. */
-static bool keys_remove(struct held_keys *keys, uint64_t hash)
+/* The rest of its run is inserted again, so that no search ends early. */
+static void keys_remove(struct held_keys *keys, uint64_t hash)
 {
 	size_t index = keys->count > 0 ? keys_find(keys, hash) : 0;
 
 	if (keys->count == 0 || keys->slots[index] == 0)
-		return false;
+		return;
 	keys->slots[index] = 0;
 	keys->count--;
 	for (;;) {
@@ -78,30 +103,10 @@ static bool keys_remove(struct held_keys *keys, uint64_t hash)
 		const uint64_t moved = keys->slots[index];
 
 		if (moved == 0)
-			return true;
+			return;
 		keys->slots[index] = 0;
 		keys->slots[keys_find(keys, moved)] = moved;
 	}
-}
-
-static void keys_fini(struct copying *c, struct held_keys *keys)
-{
-	c->key_bytes -= keys->slot_count * sizeof(uint64_t);
-	free(keys->slots);
-	*keys = (struct held_keys){0};
-}
-
-/* Grows first: hashes in the order of their slots would pile up in a table that is too small for
- * them all, which takes quadratic time. */
-static void keys_absorb(struct copying *c, struct held_keys *keys, struct held_keys *from)
-{
-	keys->is_full |= from->is_full;
-	while (!keys->is_full && keys->count + from->count > keys->slot_count / 4 * 3)
-		keys->is_full = !keys_grow(c, keys);
-	for (size_t i = 0; !keys->is_full && i < from->slot_count; i++)
-		if (from->slots[i] != 0)
-			keys_add(c, keys, from->slots[i]);
-	keys_fini(c, from);
 }
 
 static int keys_check(const struct copy_target *to, struct err *err)
@@ -117,22 +122,21 @@ static int keys_check(const struct copy_target *to, struct err *err)
 
 struct key_scan {
 	struct copying *copying;
-	/* By partition: added partitions move keys, and a tombstone deletes only in its own. */
-	struct held_keys *keys;
-	const struct position *stable; /* the last stable offsets */
+	struct copy_target *target;
+	const struct position *stable; /* the last stable offsets, by partition */
 };
 
 static void scan_visit(struct peek_target *t, const struct batch *b UNUSED, const struct record *r)
 {
 	const struct key_scan *scan = t->owner;
-	struct held_keys *keys = &scan->keys[t->partition];
+	struct held_keys *keys = &scan->target->keys;
 
 	if (!r || !r->key.data)
 		return;
 	if (r->value.data)
-		keys_add(scan->copying, keys, key_hash(r->key));
+		keys_add(scan->copying, keys, key_hash(r->key, t->partition));
 	else if (r->offset < scan->stable[t->partition].offset)
-		(void)keys_remove(keys, key_hash(r->key));
+		keys_remove(keys, key_hash(r->key, t->partition));
 }
 
 static int target_list(struct copying *c, const struct copy_target *to, int64_t timestamp,
@@ -159,8 +163,7 @@ static int target_scan(struct copying *c, struct copy_target *to, struct arena *
 	if (rc != 0)
 		return rc;
 
-	struct key_scan scan = {c, xcalloc((size_t)to->partition_count, sizeof(*scan.keys)),
-				stable};
+	struct key_scan scan = {c, to, stable};
 
 	peek.targets = arena_array(arena, (size_t)to->partition_count, sizeof(*peek.targets));
 	for (int32_t i = 0; i < to->partition_count; i++)
@@ -172,9 +175,6 @@ static int target_scan(struct copying *c, struct copy_target *to, struct arena *
 				.record_count = ends[i].offset - starts[i].offset,
 				.owner = &scan};
 	rc = peek.count > 0 ? peek_run(&peek, err) : 0;
-	for (int32_t i = 0; i < to->partition_count; i++)
-		keys_absorb(c, &to->keys, &scan.keys[i]);
-	free(scan.keys);
 	for (const struct peek_target *t = peek.targets; rc == 0 && t < peek.targets + peek.count;
 	     t++) {
 		if (t->error == KERR_TOPIC_AUTHORIZATION_FAILED)
@@ -185,6 +185,13 @@ static int target_scan(struct copying *c, struct copy_target *to, struct arena *
 	return rc;
 }
 
+static void target_forget(struct copying *c, struct copy_target *to)
+{
+	c->key_bytes -= to->keys.slot_count * sizeof(uint64_t);
+	free(to->keys.slots);
+	to->keys = (struct held_keys){0};
+}
+
 /* What this transaction has sent must be in the log first. */
 static int target_load(struct copying *c, struct copy_target *to, struct err *err)
 {
@@ -193,7 +200,7 @@ static int target_load(struct copying *c, struct copy_target *to, struct err *er
 
 	if (rc < 0)
 		return rc;
-	keys_fini(c, &to->keys);
+	target_forget(c, to);
 	to->keys.assignment_number = c->assignment_number;
 	arena_init(&arena);
 	rc = target_scan(c, to, &arena, err);
@@ -212,15 +219,26 @@ bool deletes_apply(const struct copying *c, const struct copy_target *to)
 	       (to->key_rule == KEYS_OWN || to->key_rule == KEYS_CHANGED);
 }
 
-int deletes_note_value(struct copying *c, struct copy_target *to, struct slice key, struct err *err)
+/* Where the producer sends a key that placement_choose() leaves to it. */
+static int32_t target_partition(const struct copy_target *to, int32_t partition, struct slice key)
+{
+	if (partition >= 0)
+		return partition;
+	return key_partition(KEY_PARTITIONER_JAVA, (struct str){(const char *)key.data, key.len},
+			     to->partition_count);
+}
+
+int deletes_note_value(struct copying *c, struct copy_target *to, int32_t partition,
+		       struct slice key, struct err *err)
 {
 	if (!to->keys.is_loaded || !key.data)
 		return 0;
-	keys_add(c, &to->keys, key_hash(key));
+	keys_add(c, &to->keys, key_hash(key, target_partition(to, partition, key)));
 	return keys_check(to, err);
 }
 
-int deletes_take_key(struct copying *c, struct copy_target *to, struct slice key, struct err *err)
+int deletes_take_key(struct copying *c, struct copy_target *to, int32_t partition, struct slice key,
+		     struct err *err)
 {
 	if (!key.data)
 		return 0;
@@ -230,11 +248,14 @@ int deletes_take_key(struct copying *c, struct copy_target *to, struct slice key
 		if (rc < 0)
 			return rc;
 	}
-	return keys_remove(&to->keys, key_hash(key));
+	if (!keys_have_anywhere(&to->keys, key, to->partition_count))
+		return 0;
+	keys_remove(&to->keys, key_hash(key, target_partition(to, partition, key)));
+	return 1;
 }
 
 void deletes_forget(struct copying *c)
 {
 	for (size_t i = 0; i < c->known_count; i++)
-		keys_fini(c, &c->known[i]->target->keys);
+		target_forget(c, c->known[i]->target);
 }

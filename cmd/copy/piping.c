@@ -544,12 +544,13 @@ static const struct piped_key *line_note_key(struct pipe_input *input, struct co
 static int send_record(struct copying *c, struct copy_target *to, const struct copy_part *from,
 		       const struct line_record *record, struct err *err)
 {
+	const int32_t partition = placement_choose(c, from, to, record->key);
 	int rc = 0;
 
 	if (record->value.data) {
-		rc = deletes_note_value(c, to, record->key, err);
+		rc = deletes_note_value(c, to, partition, record->key, err);
 	} else if (deletes_apply(c, to)) {
-		rc = deletes_take_key(c, to, record->key, err);
+		rc = deletes_take_key(c, to, partition, record->key, err);
 		if (rc == 0)
 			return 0;
 	}
@@ -562,7 +563,7 @@ static int send_record(struct copying *c, struct copy_target *to, const struct c
 	return producer_send_wait(c->producer,
 				  &(struct producer_record){
 					  .topic = to->name,
-					  .partition = placement_choose(c, from, to, record->key),
+					  .partition = partition,
 					  .timestamp = record->timestamp,
 					  .key = record->key,
 					  .value = record->value,

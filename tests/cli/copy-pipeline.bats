@@ -17,6 +17,9 @@ table() { a topics create "$@" -p 2 --wait --config cleanup.policy=compact; }
 # put KEY:VALUE...: an empty value is a tombstone.
 put() { printf '%s\n' "$@" | a producer "$T" -K: --null-marker '' --quiet; }
 
+# put_in PARTITION KEY:VALUE...
+put_in() { printf '%s\n' "${@:2}" | a producer "$T" -p "$1" -K: --null-marker '' --quiet; }
+
 # log TOPIC OPTION...: KEY=VALUE of the records, by key and then in order; KEY= for a tombstone.
 log()
 {
@@ -75,8 +78,6 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 }
 
 @test "copy: a key that was deleted in one partition, and lives in another, is deleted there too" {
-	put_in() { printf '%s\n' "${@:2}" | a producer "$T" -p "$1" -K: --null-marker '' --quiet; }
-
 	table "$T"
 	put_in 0 x:9 x:
 	put_in 1 y:9 y:
@@ -88,6 +89,20 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	put_in 1 x:1
 	a copy "$T" "$T-to" --grep 9
 	[ "$(log "$T-to")" = "x=9 x= x=9 x= y=9 y= y=9 y=" ]
+}
+
+@test "copy: a key that stops passing in two partitions during one run is deleted from both" {
+	log_is() { [ "$(log "$T-to" --partition "$1")" = "$2" ]; }
+
+	table "$T"
+	put_in 0 x:9 hidden:1
+	put_in 1 x:9 y:9
+	follow copy "$T" "$T-to" --grep 9
+	wait_for 60 log_is 1 "x=9 y=9"
+	put_in 0 x:1 y:1 z:9
+	wait_for 60 log_is 0 "x=9 x= y= z=9"
+	put_in 1 x:1 y: x:2 y:2 z:9
+	wait_for 60 log_is 1 "x=9 x= y=9 y= z=9"
 }
 
 @test "copy: a filter on keys, and a target that is not compacted, get no other tombstones" {
@@ -104,8 +119,9 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	table "$T"
 	seq -f 'k%g:9' 5000 | a producer "$T" -K:
 	seq -f 'k%g:1' 2 2 9000 | a producer "$T" -K:
-	refused "exceed --max-memory" a copy "$T" "$T-to" --grep 9 --max-memory 16KiB
-	a copy "$T" "$T-to" --grep 9
+	set -- a copy "$T" "$T-to" --grep 9 --max-memory
+	refused "more than 768 keys of $T-to exceed --max-memory" "$@" 16KiB
+	"$@" 100KiB
 	[ "$(log "$T-to" | tr ' ' '\n' | grep '=$')" = "$(seq -f 'k%g=' 2 2 5000 | sort -t= -k1,1)" ]
 }
 
