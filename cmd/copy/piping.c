@@ -27,7 +27,9 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#define DRAIN_CHECK_MS 1
+/* The timer backs off to a fraction of the time waited, so a slow command is seldom checked. */
+#define DRAIN_CHECK_DIVISOR 16
+#define DRAIN_CHECK_MS_MAX 100
 /* From here on, a switch of processes for each page costs more than the wait for that timer. */
 #define LARGE_INPUT_BYTES ((size_t)256 << 10)
 /* A transaction ends at this much input. Its output is held in memory, and may exceed that by a
@@ -42,6 +44,7 @@ struct pipe_run {
 	uv_signal_t sigchld; /* closed when the command is reaped */
 	uv_poll_t to;
 	struct timer drain_check; /* pending instead of `to` while the last byte is held back */
+	int64_t drain_waited_ms;
 	uv_pipe_t from;
 	int read_fd, write_fd; /* of the input pipe; while `read_fd` is open there is no SIGPIPE */
 	struct str unwritten;  /* of the input */
@@ -294,8 +297,12 @@ static void input_write(uv_poll_t *poll, int status, int events UNUSED)
 	ssize_t len;
 
 	if (status == 0 && p->unwritten.len == 1 && !input_is_empty(p)) {
+		const int64_t delay_ms =
+			MIN(1 + p->drain_waited_ms / DRAIN_CHECK_DIVISOR, DRAIN_CHECK_MS_MAX);
+
+		p->drain_waited_ms += delay_ms;
 		uv_poll_stop(poll);
-		client_timer_start(p->client, &p->drain_check, DRAIN_CHECK_MS);
+		client_timer_start(p->client, &p->drain_check, delay_ms);
 		return;
 	}
 	len = write(p->write_fd, p->unwritten.data, MAX(p->unwritten.len - 1, (size_t)1));

@@ -426,6 +426,15 @@ grow()
 	run -1 k copy "$T" "$T-to" --pipe 'head -1'
 	run -0 --separate-stderr k copy "$T" "$T-to" --pipe tac
 	err_has "Records piped to the command: 200, written to the target: 200"
+	# Enough for a pipe of the usual size, which holds the last lines all at once.
+	seq -f %01000g 400 | put "$T"
+	for command in 'head -1' 'head -399'; do
+		run -1 --separate-stderr k copy "$T" "$T-to" --pipe "$command"
+		err_has "exited without reading all of its input"
+		err_has "Copied 0 records"
+	done
+	run -0 --separate-stderr k copy "$T" "$T-to" --pipe 'head -c 380380; sleep 0.3; cat'
+	err_has "Records piped to the command: 400, written to the target: 400"
 }
 
 @test "copy: a target of several sources keeps what any of them keeps" {
