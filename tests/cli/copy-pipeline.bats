@@ -65,13 +65,15 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 		is_silent a copy "$T" "$T-grep" --grep '[6-9]' --transaction-records 1
 		is_silent a copy "$T" "$T-pipe" --json --pipe 'jq -c "select(.value // \"\" | test(\"[6-9]\"))"'
 		is_silent a copy "$T" "$T-both" --grep '[6-9]' --json --pipe cat
+		is_silent a copy "$T" "$T-wide" --grep '[6-9]'
 	}
 	table "$T" "$T-pipe" "$T-both"
+	a topics create "$T-wide" -p 7 --wait --config cleanup.policy=compact
 	put kept:9 deleted:9 shrunk:9 later:9 hidden:1 shrunk:1 deleted: hidden:
 	copy_all
 	put later:1 shrunk:2 deleted: hidden:2
 	copy_all
-	for name in jq grep pipe both; do
+	for name in jq grep pipe both wide; do
 		[ "$(log "$T-$name")" = \
 			"deleted=9 deleted= kept=9 later=9 later= shrunk=9 shrunk=" ]
 	done
