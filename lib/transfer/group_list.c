@@ -6,6 +6,8 @@
 #include "base/mem.h"
 #include "client/admin/admin.h"
 #include "client/denials.h"
+#include "cluster/state.h"
+#include "transfer/retry.h"
 
 #define OFFSETS_TOPIC "__consumer_offsets"
 /* Bounds the memory for responses that have every partition for every group. */
@@ -141,24 +143,23 @@ static int reading_await_coordinators(struct groups_reading *r, struct client *c
 	}
 }
 
-static struct position *reading_offsets_partitions(const struct groups_reading *r)
+static struct position *offsets_partitions(struct arena *arena, size_t count)
 {
-	struct position *at = arena_array(r->arena, r->partition_count + 1, sizeof(*at));
+	struct position *at = arena_array(arena, count + 1, sizeof(*at));
 
-	for (size_t i = 0; i < r->partition_count; i++)
+	for (size_t i = 0; i < count; i++)
 		at[i] = (struct position){.topic = STR_LIT(OFFSETS_TOPIC), .partition = (int32_t)i};
 	return at;
 }
 
-/* Apache's broker reports itself as a leader before it has opened its logs, which can take seconds.
- * Meanwhile it lists no groups, without an error, but it does refuse to list offsets. */
-static int reading_await_logs(const struct groups_reading *r, struct client *client,
-			      struct err *err)
+int group_list_await_logs(struct client *client, size_t partition_count, struct arena *arena,
+			  struct err *err)
 {
-	if (r->partition_count == 0)
+	if (partition_count == 0)
 		return 0;
-	return reader_list_offsets(client, OFFSET_BEGINNING, false, reading_offsets_partitions(r),
-				   r->partition_count, err);
+	return reader_list_offsets(client, OFFSET_BEGINNING, false,
+				   offsets_partitions(arena, partition_count), partition_count,
+				   err);
 }
 
 /* The brokers respond at different times, so a group whose coordinator moves in between may be in
@@ -171,7 +172,7 @@ static int reading_list(struct groups_reading *r, struct client *client, struct 
 	if (rc == 0)
 		rc = reading_await_coordinators(r, client, err);
 	if (rc == 0)
-		rc = reading_await_logs(r, client, err);
+		rc = group_list_await_logs(client, r->partition_count, r->arena, err);
 	return rc < 0 ? rc : group_list_add(&r->listed, client, r->arena, err);
 }
 
@@ -185,6 +186,42 @@ int group_list_read(struct group_list *out, struct client *client, struct arena 
 	return rc;
 }
 
+/* The listing can still lack groups: without Describe on OFFSETS_TOPIC, and between the moments
+ * when Apache's broker opens its logs and schedules their load. A request that names a group is
+ * retried until its coordinator has loaded it. */
+static int reading_await_known(struct groups_reading *r, struct client *client,
+			       const struct transfer_group *known, size_t known_count,
+			       struct err *err)
+{
+	const struct group_query query = {.with_offsets = true};
+	struct str *names = arena_array(r->arena, known_count + 1, sizeof(*names));
+	size_t count = 0;
+
+	for (size_t i = 0; i < known_count; i++)
+		if (!bsearch(&known[i].name, r->listed.items, r->listed.count,
+			     sizeof(*r->listed.items), str_order))
+			names[count++] = known[i].name;
+	if (count == 0)
+		return 0;
+	count = names_sort_unique(names, count);
+
+	struct group_view *views = arena_array(r->arena, count, sizeof(*views));
+
+	for (size_t i = 0; i < count; i++)
+		views[i].id = names[i];
+	denials_begin_probe();
+	int rc = admin_groups_read(client, &query, views, count, r->arena, err);
+	denials_end_probe();
+
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		if (views[i].error && retry_is_transient(views[i].error)) {
+			*err = *views[i].error;
+			return err_add(err, err->code, "a group coordinator is unavailable");
+		}
+	}
+	return rc < 0 ? rc : group_list_add(&r->listed, client, r->arena, err);
+}
+
 /* A request for all offsets omits a partition whose first offset is still in a transaction; only a
  * request that names the partition reveals it. Naming every partition for every group would be
  * quadratic, so that is left to the groups whose coordinator has an open transaction. */
@@ -193,8 +230,8 @@ static int reading_find_transactions(struct groups_reading *r, struct client *cl
 {
 	const struct transfer *t = r->last_run;
 	size_t count = r->partition_count;
-	struct position *high = reading_offsets_partitions(r);
-	struct position *stable = reading_offsets_partitions(r);
+	struct position *high = offsets_partitions(r->arena, count);
+	struct position *stable = offsets_partitions(r->arena, count);
 	struct position *named = arena_array(r->arena, t->part_count + 1, sizeof(*named));
 	int rc;
 
@@ -289,12 +326,15 @@ static int reading_fetch_kind(struct groups_reading *r, struct client *client, e
 }
 
 int transfer_read_groups(struct client *client, const struct transfer *last_run,
+			 const struct transfer_group *known, size_t known_count,
 			 struct arena *arena, struct transfer_group **groups, size_t *count,
 			 struct err *err)
 {
 	struct groups_reading r = {.arena = arena, .last_run = last_run};
 	int rc = reading_list(&r, client, err);
 
+	if (rc == 0)
+		rc = reading_await_known(&r, client, known, known_count, err);
 	r.groups = arena_array(arena, r.listed.count + 1, sizeof(*r.groups));
 	if (rc == 0 && last_run)
 		rc = reading_find_transactions(&r, client, err);

@@ -21,6 +21,11 @@ MUST_USE int group_list_add(struct group_list *list, struct client *client, stru
 /* All groups, also those whose coordinator is being elected or moves meanwhile. */
 MUST_USE int group_list_read(struct group_list *out, struct client *client, struct arena *arena,
 			     struct err *err);
+/* Apache's broker reports itself as a leader before it has opened its logs, which can take seconds,
+ * and meanwhile lists no groups, without an error. Waits until the `partition_count` partitions of
+ * the offsets topic list their offsets. */
+MUST_USE int group_list_await_logs(struct client *client, size_t partition_count,
+				   struct arena *arena, struct err *err);
 /* For reading a group's offsets. */
 static inline struct group_view group_view_of(struct str name, bool is_share)
 {

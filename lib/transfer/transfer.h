@@ -333,8 +333,10 @@ struct transfer_group {
 /* Gives the groups of a cluster that have offsets, sorted by name, in `arena`. To store offsets
  * that lie within the stored records, call it before transfer_run(). With `last_run`, which may be
  * NULL, E_AGAIN while a transaction may still change an offset that a group without members has in
- * its topics. */
+ * its topics. `known` has groups that existed earlier, in any order: one of them is omitted only
+ * once its coordinator has responded. */
 MUST_USE int transfer_read_groups(struct client *client, const struct transfer *last_run,
+				  const struct transfer_group *known, size_t known_count,
 				  struct arena *arena, struct transfer_group **groups,
 				  size_t *count, struct err *err);
 

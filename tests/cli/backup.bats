@@ -257,7 +257,8 @@ connections_to()
 @test "backup: waits for a coordinator that lists no groups until it has opened its logs" {
 	new_topic "$T"
 	commit "$T" 0
-	run -0 python3 "$BATS_TEST_DIRNAME/opening_broker.py" "$BROKER" backup b --topic "$T"
+	run -0 python3 "$BATS_TEST_DIRNAME/opening_broker.py" "$BROKER" \
+		backup b --topic "$T" -b "$BROKER" --command-config relay.properties
 	out_has "the offsets of 1 group"
 }
 

@@ -1,7 +1,8 @@
-"""opening_broker.py BROKER ARGUMENT...: runs kavka against a broker that behaves like Apache's
-while it opens the logs that it has begun to lead: it lists no groups, and refuses to list offsets.
-That ends with the second refusal."""
+"""Runs kavka against a broker that behaves like Apache's while it opens the logs that it has begun
+to lead: it lists no groups, and refuses to list or fetch offsets. That begins with a listing of
+groups, and ends with the second refusal. The command must read relay.properties."""
 
+import argparse
 import os
 import subprocess
 import sys
@@ -11,19 +12,33 @@ sys.path += [str(Path(__file__).resolve().parents[1] / name) for name in ("suppo
 
 import faults
 
-BROKER, *ARGUMENTS = sys.argv[1:]
+parser = argparse.ArgumentParser(description=__doc__)
+parser.add_argument("--after", type=int, default=0, help="the number of complete listings before")
+parser.add_argument("--opened", action="store_true",
+                    help="the logs are open, but the load of the groups is not scheduled yet")
+parser.add_argument("broker")
+parser.add_argument("command", nargs=argparse.REMAINDER)
+args = parser.parse_args()
+
+REFUSALS = {"OffsetFetch": "NOT_COORDINATOR"}
+if not args.opened:
+    REFUSALS["ListOffsets"] = "NOT_LEADER_OR_FOLLOWER"
 
 
 class Opening(faults.Proxies):
+    refusal_count = 0
+
     def _failure(self, request):
-        is_opening = self.requests["ListOffsets"] < 2
         super()._failure(request)
-        if is_opening:
-            return {"ListGroups": "NONE", "ListOffsets": "NOT_LEADER_OR_FOLLOWER"}.get(request)
-        return None
+        if self.requests["ListGroups"] <= args.after or self.refusal_count >= 2:
+            return None
+        self.refusal_count += request in REFUSALS
+        return "NONE" if request == "ListGroups" else REFUSALS.get(request)
 
 
 with Opening(None) as proxies:
-    Path("client.properties").write_text(f"kavka.address.map={BROKER}={proxies.kafka(BROKER)}\n")
-    sys.exit(subprocess.call([os.environ["KAVKA_BIN"], *ARGUMENTS, "-b", BROKER,
-                              "--command-config", "client.properties"]))
+    relay = proxies.kafka(args.broker)
+    Path("relay.properties").write_text(f"kavka.address.map={args.broker}={relay}\n")
+    status = subprocess.call([os.environ["KAVKA_BIN"], *args.command])
+    assert proxies.requests["ListGroups"] > args.after
+    sys.exit(status)

@@ -108,59 +108,6 @@ static void groups_load_saved(struct saving *s)
 	}
 }
 
-/* Waits for the coordinators of these groups, which need not exist. */
-static int groups_probe(struct backup_job *job, struct str *names, size_t name_count,
-			struct err *err)
-{
-	const struct group_query query = {.with_offsets = true};
-	struct group_view *views = arena_array(&job->run->arena, name_count, sizeof(*views));
-	size_t count = 0;
-
-	qsort(names, name_count, sizeof(*names), str_order);
-	for (size_t i = 0; i < name_count; i++) {
-		if (i == 0 || !str_eq(names[i - 1], names[i]))
-			views[count++].id = names[i];
-	}
-
-	denials_begin_probe();
-	int rc = admin_groups_read(job->connection.client, &query, views, count, &job->run->arena,
-				   err);
-	denials_end_probe();
-
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		if (views[i].error && retry_is_transient(views[i].error)) {
-			*err = *views[i].error;
-			return err_add(err, err->code, "a group coordinator is unavailable");
-		}
-	}
-	return rc;
-}
-
-/* Without Describe on the offsets topic, a listing silently lacks the groups of an offline
- * partition, and the listing's own check needs a prefixed or wildcard ACL. So the saved groups are
- * also requested by name. */
-static int groups_await_hidden(const struct saving *s, struct err *err)
-{
-	struct arena *arena = &s->job->run->arena;
-	struct rights rights;
-
-	rights_init(&rights, arena);
-	rights_need(&rights, ACL_TOPIC, STR_LIT("__consumer_offsets"), ACL_DESCRIBE);
-
-	int rc = rights_check(&rights, s->job->connection.client, err);
-
-	if (rc != E_KAFKA)
-		return rc;
-	*err = (struct err){0};
-
-	const struct groups saved = s->saved;
-	struct str *names = arena_array(arena, saved.count + 1, sizeof(*names));
-
-	for (size_t i = 0; i < saved.count; i++)
-		names[i] = saved.items[i].name;
-	return saved.count > 0 ? groups_probe(s->job, names, saved.count, err) : 0;
-}
-
 /* `groups` is sorted by name. */
 static bool groups_have_topic(struct groups groups, struct str name, struct str topic)
 {
@@ -285,10 +232,8 @@ int backup_groups_read(struct backup_job *job, const struct store *store, const 
 	int rc;
 
 	groups_load_saved(&s);
-	rc = groups_await_hidden(&s, err);
-	if (rc == 0)
-		rc = transfer_read_groups(job->connection.client, NULL, &job->run->arena,
-					  &listed.items, &listed.count, err);
+	rc = transfer_read_groups(job->connection.client, NULL, s.saved.items, s.saved.count,
+				  &job->run->arena, &listed.items, &listed.count, err);
 	if (rc == 0) {
 		groups_add_wanted(&s, NULL, listed, &wanted);
 		groups_date_activity(&s, wanted);

@@ -247,14 +247,29 @@ static void migrate_progress(void *ctx, const struct transfer_totals *totals)
 static int migrate_read_groups(struct migrate *m, struct err *err)
 {
 	const struct transfer *last_run = transfer_is_complete(m->transfer) ? m->transfer : NULL;
+	struct transfer_group *groups;
+	struct arena arena;
+	size_t count;
 
 	if (!m->has_groups)
 		return 0;
-	arena_reset(&m->group_arena);
+	arena_init(&arena);
+
+	int rc = transfer_read_groups(m->source.client, last_run, m->groups, m->group_count, &arena,
+				      &groups, &count, err);
+
+	/* After a failure, the next attempt still needs the earlier groups. */
+	if (rc < 0) {
+		arena_fini(&arena);
+		return rc;
+	}
+	arena_fini(&m->group_arena);
+	m->group_arena = arena;
+	m->groups = groups;
+	m->group_count = count;
 	m->denied_configs = (struct tally){0};
 	m->config_update = (struct group_configs_update){0};
-	return transfer_read_groups(m->source.client, last_run, &m->group_arena, &m->groups,
-				    &m->group_count, err);
+	return 0;
 }
 
 static int migrate_move_groups(struct migrate *m, struct err *err)
