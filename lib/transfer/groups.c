@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "client/admin/admin.h"
 #include "client/consumer/retention.h"
+#include "transfer/retry.h"
 
 #include <stdlib.h>
 
@@ -569,7 +570,7 @@ int groups_find_switched(struct transfer *t, struct err *err)
 	int rc;
 
 	arena_init(&m.arena);
-	rc = group_list_add(&m.listed, t->options.to, &m.arena, err);
+	rc = group_list_read(&m.listed, t->options.to, &m.arena, err);
 	views = arena_array(&m.arena, m.listed.count + 1, sizeof(*views));
 	m.groups = arena_array(&m.arena, m.listed.count + 1, sizeof(*m.groups));
 	for (size_t i = 0; i < m.listed.count; i++) {
@@ -578,8 +579,11 @@ int groups_find_switched(struct transfer *t, struct err *err)
 	}
 	if (rc == 0)
 		rc = admin_groups_read(t->options.to, &query, views, m.listed.count, &m.arena, err);
-	for (size_t i = 0; rc == 0 && i < m.listed.count; i++)
+	for (size_t i = 0; rc == 0 && i < m.listed.count; i++) {
+		if (views[i].error && retry_is_transient(views[i].error))
+			rc = group_offsets_check(&views[i], NULL, err);
 		switched_collect(&m, &cap, &views[i], &m.groups[i]);
+	}
 
 	/* A group has switched if it has members, or is beyond its placement. */
 	m.ahead = arena_array(&m.arena, m.lookup_count + 1, sizeof(struct lookup *));

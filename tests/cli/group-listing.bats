@@ -41,3 +41,20 @@ unread()
 		"${RELAY[@]}"
 	[ "$(unread b)" = "2 3" ]
 }
+
+@test "migrate: does not refill a target while its consumers have no coordinator" {
+	lab up 2 --controllers 1 --port 0 --direct --no-profile --config kavka.shards=1 \
+		--config min.insync.replicas=1 --config transaction.state.log.min.isr=1
+	OTHER=$(lab ps --json | jq -r 'select(.node == 1).address')
+	b topics create __consumer_offsets --replica-assignment 2 --wait
+	b topics create "$T" --replica-assignment 1 --wait
+	create a "$T"
+	a migrate --topic "$T" --to "$OTHER"
+	b consumer --topic "$T" --group "$T" --from-beginning -e -q
+	b topics purge "$T" --yes
+	lab stop 2
+	run a migrate --topic "$T" --to "$OTHER" --timeout 3s
+	has b "$T" ""
+	[ "$status" -ne 0 ]
+	out_has "the groups of __consumer_offsets-0 have no coordinator"
+}
