@@ -9,6 +9,7 @@
 #include "monitor/first_fetch.h"
 #include "monitor/lag.h"
 #include "output/print.h"
+#include "transfer/group_list.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -89,6 +90,27 @@ static bool list_probe_offline(const struct groups *g, const struct group_view *
 	return rc < 0;
 }
 
+/* Lists again once the coordinators have opened their logs. */
+static int list_repeat(struct groups *g, unsigned types, struct group_view **out, size_t *count,
+		       struct err *err)
+{
+	const struct client_topic *t = client_topic(g->client, STR_LIT(OFFSETS_TOPIC));
+	struct err why = {0};
+
+	if (t->partition_count == 0)
+		return 0;
+
+	int rc = group_list_await_logs(g->client, (size_t)t->partition_count, g->arena, &why);
+
+	if (rc == E_INTERRUPTED)
+		return err_set(err, rc, "%s", err_text(rc));
+	if (rc < 0) {
+		print_error("%s: groups may be missing: %s\n", g->run->name, err_message(&why));
+		g->is_partial = true;
+	}
+	return groups_list(g, types, out, count, err);
+}
+
 static int list_check_coordinators(struct groups *g, unsigned types, struct group_view **out,
 				   size_t *count, struct err *err)
 {
@@ -107,6 +129,8 @@ static int list_check_coordinators(struct groups *g, unsigned types, struct grou
 	/* Brokers log each probe that they deny, which is too much for a mere listing. */
 	if (rc == 0 && is_hidden && changes_groups)
 		is_incomplete = list_probe_offline(g, *out, *count);
+	else if (rc == 0 && changes_groups && !is_incomplete)
+		rc = list_repeat(g, types, out, count, err);
 	if (is_incomplete && (changes_groups || g->args->topics.count > 0))
 		g->is_partial = true;
 	client_unwant_topic(g->client, STR_LIT(OFFSETS_TOPIC));

@@ -58,3 +58,10 @@ unread()
 	[ "$status" -ne 0 ]
 	out_has "the groups of __consumer_offsets-0 have no coordinator"
 }
+
+@test "groups: a reset of all groups waits for the unlisted ones" {
+	create_with_group
+	opening "$BROKER" groups reset --all-groups --topic "$T" --to-offset 2 --execute \
+		-b "$BROKER" "${RELAY[@]}"
+	[ "$(unread a)" = 3 ]
+}
