@@ -18,13 +18,13 @@
 
 enum pass {
 	PASS_TYPES,
-	PASS_SCHEMA, /* only if the records are processed further, which needs their final types */
+	PASS_SCHEMA, /* only if records with inferred types are processed further */
 	PASS_SEND,
 };
 
 struct importing {
 	enum pass pass;
-	bool needs_schema_pass;
+	bool needs_final_types; /* to check a record */
 	struct csv_reader_options reading;
 	struct csv_reader reader;
 	struct csv_records records;
@@ -32,6 +32,11 @@ struct importing {
 	bool is_head_whole;
 	int64_t head_end_ms; /* 0: no row of data has arrived */
 };
+
+static bool importing_needs_schema_pass(const struct importing *im)
+{
+	return im->needs_final_types && im->records.infers_types;
+}
 
 static int importing_row(struct producing *p, struct importing *im, const struct csv_row *row,
 			 struct err *err)
@@ -52,7 +57,7 @@ static int importing_row(struct producing *p, struct importing *im, const struct
 	if (p->args->tombstone && !record.key.data)
 		return err_set(err, E_MALFORMED, "line %" PRId64 ": a tombstone needs a key",
 			       row->line);
-	if (im->pass == PASS_TYPES && im->needs_schema_pass)
+	if (im->pass == PASS_TYPES && importing_needs_schema_pass(im))
 		return 0;
 	p->maker.line_number = row->line;
 	p->maker.extra_line_count = row->last_line - row->line;
@@ -178,11 +183,11 @@ static int importing_open(struct producing *p, struct importing *im, struct err 
 	serde_set_dry(p->maker.serde, true);
 	if (rc == 0 && !args->tombstone)
 		rc = importing_schema(&p->maker, SERDE_VALUE, &mapping.schema, err);
-	im->needs_schema_pass = rc > 0 || args->key_field;
+	im->needs_final_types = rc > 0 || args->key_field;
 	if (rc >= 0 && args->key_column) {
 		rc = importing_schema(&p->maker, SERDE_KEY, &key_schema, err);
 		mapping.is_key_json |= rc > 0 && p->maker.follows_subject[SERDE_KEY];
-		im->needs_schema_pass |= rc > 0;
+		im->needs_final_types |= rc > 0;
 	}
 	mapping.key_type = csv_schema_type(&key_schema);
 	return rc < 0 ? rc : csv_records_init(&im->records, &mapping, err);
@@ -195,7 +200,7 @@ int importing_run(struct producing *p, struct err *err)
 
 	if (rc == 0)
 		rc = importing_rows(p, &im, err);
-	if (rc == 0 && im.needs_schema_pass)
+	if (rc == 0 && importing_needs_schema_pass(&im))
 		rc = importing_again(p, &im, PASS_SCHEMA, err);
 	if (rc == 0)
 		rc = importing_again(p, &im, PASS_SEND, err);

@@ -2,6 +2,7 @@
 
 #include "base/affix.h"
 #include "base/mem.h"
+#include "json/block.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -211,19 +212,39 @@ static bool csv_end_row(struct csv_reader *r, int64_t last_line, struct csv_row 
 		has_content = has_content || cell->is_quoted ||
 			      strspn(cell->text.data, " \t") < cell->text.len;
 	}
-	*row = (struct csv_row){r->cells, r->cell_count, r->row_line, last_line, false};
+	*row = (struct csv_row){.cells = r->cells,
+				.count = r->cell_count,
+				.text = {(const char *)r->text.data, r->text.len},
+				.line = r->row_line,
+				.last_line = last_line};
 	r->is_returned = true;
 	return has_content;
+}
+
+/* The bytes before the first `stop` or line end. */
+static size_t csv_plain_len(struct str text, char stop)
+{
+	size_t len = 0;
+
+	for (; text.len - len >= JSON_BLOCK_BYTES; len += JSON_BLOCK_BYTES) {
+		const json_block b = json_block_load(text.data + len);
+		const unsigned ends =
+			json_block_mask((b == (int8_t)stop) | (b == '\n') | (b == '\r'));
+
+		if (ends)
+			return len + (size_t)__builtin_ctz(ends);
+	}
+	while (len < text.len && text.data[len] != stop && !csv_is_line_end(text.data[len]))
+		len++;
+	return len;
 }
 
 /* Copies the bytes up to the next one that may end the cell or a line. */
 static void csv_copy_plain(struct csv_reader *r, char stop)
 {
-	struct str rest = csv_unparsed(r);
-	size_t len = 0;
+	const struct str rest = csv_unparsed(r);
+	const size_t len = csv_plain_len(rest, stop);
 
-	while (len < rest.len && rest.data[len] != stop && !csv_is_line_end(rest.data[len]))
-		len++;
 	out_bytes(&r->text, rest.data, len);
 	r->pos += len;
 	r->is_after_cr &= len == 0;
@@ -333,6 +354,7 @@ int csv_columns_parse(const char *text, struct arena *arena, struct csv_row *row
 		for (size_t i = 0; i < row->count; i++)
 			cells[i].text = str_dup(arena, cells[i].text);
 		row->cells = cells;
+		row->text = str_dup(arena, row->text);
 	}
 	csv_reader_fini(&r);
 	return rc > 0 ? 0

@@ -38,6 +38,7 @@ struct csv_cell {
 struct csv_row {
 	const struct csv_cell *cells;
 	size_t count;
+	struct str text;         /* of all cells, with their terminators */
 	int64_t line, last_line; /* from 1 */
 	bool lacks_line_end;
 };

@@ -383,6 +383,7 @@ static int csv_infer_cell(struct csv_records *r, const struct csv_row *row, size
 	if (c->is_typed || c->field.is_declared)
 		return (int)csv_type_of_kind(kind);
 	if (!(c->kinds >> kind & 1)) {
+		r->infers_types = true;
 		c->kinds |= 1u << kind;
 		c->first_cells[kind].line = row->line;
 		c->first_cells[kind].text = arena_printf(&r->arena, "%.30s", text.data);
@@ -533,6 +534,8 @@ static int csv_read_key(struct csv_records *r, const struct csv_row *row, struct
 /* NUL in a header means a wider encoding, such as UTF-32. */
 static int csv_check_encoding(const struct csv_row *row, bool is_header, struct err *err)
 {
+	if (!is_header && utf8_is_valid(row->text))
+		return 0;
 	for (size_t i = 0; i < row->count; i++)
 		if (!utf8_is_valid(row->cells[i].text) ||
 		    (is_header && strlen(row->cells[i].text.data) < row->cells[i].text.len))

@@ -39,6 +39,7 @@ struct csv_records {
 	bool is_header_quoted;
 	bool has_header, has_records, has_short_row; /* in this pass */
 	bool is_rewound;
+	bool infers_types;    /* until it does, even the first pass gives final records */
 	bool has_quoted_text; /* in the current row, quoting marks text as opposed to numbers */
 	struct out value, key_json;
 	/* Something that was accepted but may be a mistake, once for each kind. The caller
