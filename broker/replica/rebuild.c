@@ -260,6 +260,23 @@ static size_t records_verifiable_bytes(struct slice records)
 	return rc < 0 ? len + records.len : verifiable_len;
 }
 
+/* The leader's high watermark may be waiting for this very replica to join the ISR, so a stale one
+ * finally takes what it has. Responses are empty below the high watermark under a quota or a memory
+ * limit, but also if a restart has left it in a compacted gap. */
+static int rebuild_take_nothing(struct rebuild *r, int64_t high_watermark, struct err *err)
+{
+	const struct partition *p = r->partition;
+	const bool is_below = log_end_offset(r->copy) < high_watermark;
+
+	if (r->is_stale && r->wait_count == WAITS_MAX &&
+	    (!is_below || p->isr.member_count < p->min_insync)) {
+		r->source_end_offset = log_end_offset(r->copy);
+		return REBUILD_AGAIN;
+	}
+	return rebuild_wait(
+		r, is_below ? "its responses are empty" : "its high watermark is behind", err);
+}
+
 int rebuild_take(struct rebuild *r, const struct fetch_response_partition_data *in, struct err *err)
 {
 	int64_t offset = log_end_offset(r->copy);
@@ -291,18 +308,16 @@ int rebuild_take(struct rebuild *r, const struct fetch_response_partition_data *
 		r->wait_count = 0;
 	if (log_end_offset(r->copy) > offset || offset >= r->source_end_offset)
 		return REBUILD_AGAIN;
-	/* A quota or a memory limit gives empty responses below the high watermark. */
-	if (offset < in->high_watermark)
-		return rebuild_wait(r, "its responses are empty", err);
-	/* The leader's high watermark may be waiting for this very replica to join the ISR. */
-	if (r->is_stale && r->wait_count == WAITS_MAX) {
-		r->source_end_offset = offset;
-		return REBUILD_AGAIN;
-	}
-	return rebuild_wait(r, "its high watermark is behind", err);
+	return rebuild_take_nothing(r, in->high_watermark, err);
 }
 
 /* ---- The swap -------------------------------------------------------------------------------- */
+
+/* The leader may know less of what is committed than this replica, which may still be eligible. */
+static bool rebuild_is_short(const struct rebuild *r)
+{
+	return log_end_offset(r->copy) < log_high_watermark(r->partition->log);
+}
 
 /* What the old log knows besides its records. */
 static int rebuild_take_state(struct rebuild *r, struct err *err)
@@ -318,7 +333,8 @@ static int rebuild_take_state(struct rebuild *r, struct err *err)
 	if (rc == 0)
 		rc = log_mark_start(r->copy, err);
 	if (rc == 0)
-		rc = log_set_incomplete(r->copy, log_is_incomplete(p->log), err);
+		rc = log_set_incomplete(r->copy, log_is_incomplete(p->log) || rebuild_is_short(r),
+					err);
 	(void)log_set_high_watermark(r->copy,
 				     MAX(log_high_watermark(p->log), r->source_end_offset));
 	return rc;
@@ -327,6 +343,8 @@ static int rebuild_take_state(struct rebuild *r, struct err *err)
 static int rebuild_swap(struct rebuild *r, struct err *err)
 {
 	struct partition *p = r->partition;
+	const int64_t committed_end_offset = log_high_watermark(p->log);
+	const bool is_short = rebuild_is_short(r);
 	int rc = rebuild_take_state(r, err);
 
 	if (rc < 0)
@@ -336,6 +354,8 @@ static int rebuild_swap(struct rebuild *r, struct err *err)
 	rc = log_replace(p->log, r->copy, err);
 	if (rc < 0)
 		return rc;
+	if (is_short)
+		withdrawal_note_incomplete(p, committed_end_offset);
 	p->log = r->copy;
 	r->copy = NULL;
 	if (r->is_stale)

@@ -906,6 +906,44 @@ static void test_an_uncompacted_tail_is_only_truncated(void **state UNUSED)
 	assert_false(is_stale_after_crash("rrrr", 1));
 }
 
+/* The leader has restarted with a low high watermark, which waits for a second in-sync replica. */
+static void rebuild_below_min_isr(const char *layout, int64_t high_watermark)
+{
+	write_log(self, layout);
+	write_log(&nodes[1], layout);
+	world_topic_config(self, "t", "cleanup.policy", "compact");
+	world_topic_config(self, "t", "min.insync.replicas", "2");
+	set_isr(2, (int32_t[]){2}, 1);
+	world_start(self);
+	world_start(&nodes[1]);
+	log_set_high_watermark(replica(&nodes[1])->log, high_watermark);
+	assert_int_equal(follow_truncate(replica(self), 4, NULL), 0);
+	assert_true(partition_is_stale(replica(self)));
+	replica(self)->follow->lag = 0;
+	(void)attempt();
+	assert_false(partition_is_stale(replica(self)));
+}
+
+static void test_a_high_watermark_in_a_gap_does_not_block_a_rebuild(void **state UNUSED)
+{
+	rebuild_below_min_isr("r__r|r", 2);
+	assert_string_equal(read_log(), "r");
+}
+
+static void test_a_rebuilt_log_that_lacks_committed_records_may_not_lead(void **state UNUSED)
+{
+	rebuild_below_min_isr("rrrr|r", 2);
+	assert_string_equal(read_log(), "rr");
+	assert_true(partition_is_incomplete(replica(self)));
+	assert_true(log_is_incomplete(replica(self)->log));
+}
+
+static void test_a_rebuilt_log_with_all_committed_records_may_lead(void **state UNUSED)
+{
+	rebuild_below_min_isr("rrrr|r", 4);
+	assert_false(partition_is_incomplete(replica(self)));
+}
+
 static void test_empty_responses_do_not_complete_a_rebuild(void **state UNUSED)
 {
 	assert_true(start_behind("1000"));
@@ -1316,6 +1354,9 @@ int main(void)
 		TEST(test_compacted_records_above_the_checkpoint_count),
 		TEST(test_compacted_records_below_the_checkpoint_do_not_count),
 		TEST(test_an_uncompacted_tail_is_only_truncated),
+		TEST(test_a_high_watermark_in_a_gap_does_not_block_a_rebuild),
+		TEST(test_a_rebuilt_log_that_lacks_committed_records_may_not_lead),
+		TEST(test_a_rebuilt_log_with_all_committed_records_may_lead),
 		TEST(test_empty_responses_do_not_complete_a_rebuild),
 		TEST(test_a_rebuild_waits_for_a_salvage),
 		TEST(test_a_rebuild_does_not_preempt_a_salvage),
