@@ -76,6 +76,11 @@ static void recovery_init(struct recovery *r, struct log *log)
 			r->recovery_point = MAX(r->recovery_point, log_segment_end(log, i));
 	r->flushed_offset = log->options->was_clean ? INT64_MAX : r->recovery_point;
 	r->known_epochs_offset = log->epochs.count ? r->flushed_offset : 0;
+	/* The checkpoint may be that of an earlier replica of this partition. */
+	for (size_t i = 0; i + 1 < log->segment_count; i++)
+		if (log->segments[i]->is_marked)
+			r->known_epochs_offset =
+				MIN(r->known_epochs_offset, log->segments[i]->base_offset);
 }
 
 /* A whole, sound batch that may stand here. */

@@ -464,8 +464,10 @@ void found_options(const struct replica_set *set, const struct log_dir *dir, str
 	out->high_watermark = log_dir_offset(dir, LOG_DIR_HIGH_WATERMARK, topic, index, 0);
 	out->cleaner_offset = log_dir_offset(dir, LOG_DIR_CLEANER, topic, index, -1);
 	out->was_clean = dir->was_clean;
-	if (!dir->was_clean && is_recreated(set, key))
-		out->high_watermark = 0;
+	if (dir->was_clean || !is_recreated(set, key))
+		return;
+	out->reported_point = out->recovery_point;
+	out->recovery_point = out->high_watermark = 0;
 }
 
 void found_report(const struct replica_set *set,

@@ -358,6 +358,31 @@ static void test_a_segment_that_lost_its_end_with_the_power(void **state UNUSED)
 	}
 }
 
+/* The recovery point is that of an earlier replica, whose line the checkpoint still has. */
+static void test_an_unflushed_segment_gives_its_epochs(void **state UNUSED)
+{
+	const struct batch_spec spec = {.count = 1, .value_len = 10};
+	struct log_append_info info;
+	struct fixture f;
+
+	fixture_init(&f);
+	fixture_open_log(&f);
+	append_ok(&f, spec);
+	assert_int_equal(log_flush(f.log, NULL), 0);
+	f.defer_work = true;
+	assert_int_equal(log_roll(f.log, NULL), 0);
+	assert_int_equal(append_as(&f, &spec, 2, LOG_ORIGIN_CLIENT, &info), 0);
+	assert_int_equal(log_roll(f.log, NULL), 0);
+	fixture_crash(&f);
+	fixture_run_works(&f);
+	f.options.recovery_point = 100;
+	fixture_open_log(&f);
+	assert_int_equal(log_epoch_at(f.log, 1), 2);
+	fixture_run_works(&f);
+	fixture_close_log(&f);
+	fixture_fini(&f);
+}
+
 static void test_damage_in_the_middle_deletes_the_rest(void **state UNUSED)
 {
 	struct fixture f;
@@ -629,6 +654,7 @@ int main(void)
 		cmocka_unit_test(test_a_log_that_begins_before_its_epochs),
 		cmocka_unit_test(test_gaps_are_no_damage),
 		cmocka_unit_test(test_a_segment_that_lost_its_end_with_the_power),
+		cmocka_unit_test(test_an_unflushed_segment_gives_its_epochs),
 		cmocka_unit_test(test_damage_in_the_middle_deletes_the_rest),
 		cmocka_unit_test(test_lost_and_broken_side_files),
 		cmocka_unit_test(test_leftovers_of_the_cleaner),

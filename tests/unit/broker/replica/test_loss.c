@@ -199,6 +199,24 @@ static void test_a_recreated_topic_leads_despite_stale_checkpoints(void **state)
 	}
 }
 
+/* Else a torn write at its end would be kept as damage to flushed records. */
+static void test_a_recreated_topic_ignores_the_stale_recovery_point(void **state)
+{
+	struct world *w = *state;
+	struct partition *p;
+
+	create(w, 1);
+	recreate(w);
+	world_apply(w);
+	p = replica_set_find(w->set, world_id(2), 0);
+	assert_int_equal(world_append(w, p, 1, 1).error, KERR_NONE);
+	assert_int_equal(log_flush(p->log, NULL), 0);
+	restart(w, false);
+	p = replica_set_find(w->set, world_id(2), 0);
+	assert_int_equal(log_end_offset(p->log), 1);
+	assert_int_equal(log_get_recovery(p->log)->recovery_point, 0);
+}
+
 static void test_a_recreated_topic_is_protected_by_its_own_checkpoints(void **state)
 {
 	struct world *w = *state;
@@ -571,6 +589,7 @@ int main(void)
 		ONE(test_the_only_replica_leads_without_its_directory),
 		ONE(test_the_only_replica_asks_for_an_election_in_a_replaced_directory),
 		ONE(test_a_recreated_topic_leads_despite_stale_checkpoints),
+		ONE(test_a_recreated_topic_ignores_the_stale_recovery_point),
 		ONE(test_a_recreated_topic_is_protected_by_its_own_checkpoints),
 		ONE(test_a_moved_replica_leads_despite_stale_checkpoints),
 		ONE(test_an_unclean_election_is_left_to_intact_replicas),
