@@ -115,6 +115,7 @@ void handle_fetch(struct request *r)
 	f->replica_id = r->version >= 15 ? body->replica_state.replica_id : body->replica_id;
 	f->replica_epoch = r->version >= 15 ? body->replica_state.replica_epoch : -1;
 	f->leader_only = f->replica_id >= 0 || r->version < 11;
+	f->is_repair = fetch_is_repair(r);
 	f->bytes_max = (size_t)MAX(body->max_bytes, 0);
 	if (f->replica_id >= 0) {
 		f->isolation = READ_LOG_END;
@@ -323,7 +324,7 @@ static struct fetch_session *fetch_open_session(struct fetch *f, int64_t now_ms)
 	struct fetch_sessions *sessions = fetch_sessions_of(r->shard);
 	struct fetch_session *s = r->conn_watchers ? fetch_session_of_connection(r) : NULL;
 	bool is_privileged = f->replica_id >= 0 && fetch_refusal(f, STR_NULL) == KERR_NONE;
-	bool is_implicit = r->conn_watchers && f->replica_id < 0 && !fetch_is_repair(r) &&
+	bool is_implicit = r->conn_watchers && f->replica_id < 0 && !f->is_repair &&
 			   f->body->session_epoch == FETCH_EPOCH_FINAL;
 
 	fetch_close_old_session(f);

@@ -16,6 +16,7 @@ struct fetch {
 	int64_t replica_epoch;
 	enum read_isolation isolation;
 	bool leader_only;
+	bool is_repair;  /* fetch_is_repair() */
 	struct str rack; /* of a consumer; "": unknown */
 	size_t bytes_max;
 	int64_t bytes_min; /* 0: does not wait */

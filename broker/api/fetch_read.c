@@ -140,10 +140,13 @@ static size_t fetch_copy_allowance(const struct fetch *f)
 }
 
 /* A part's first batch is copied regardless of the allowance, so that its reader makes progress.
- * Only consumers wait while the account is exhausted: producers depend on followers. */
+ * Only consumers wait while the account is exhausted: producers depend on followers, and a rebuild
+ * takes empty responses for a compacted gap. */
 static bool part_may_exceed_allowance(const struct fetch_part *part)
 {
-	return part->bytes == 0 && (part->replica_id >= 0 || budget_room(BUDGET_COPIES) > 0);
+	const bool is_replica = part->replica_id >= 0 || part->session->fetch->is_repair;
+
+	return part->bytes == 0 && (is_replica || budget_room(BUDGET_COPIES) > 0);
 }
 
 /* Small ranges are copied and large ones are sent from their file, as long as the budgets for

@@ -145,6 +145,28 @@ static void test_copies_of_waiting_fetches_are_limited(void **state)
 	budget_init(&(struct budget_options){0});
 }
 
+/* A rebuild would take empty responses for a compacted gap, and discard the rest of its old log. */
+static void test_a_repair_makes_progress_without_memory(void **state)
+{
+	struct node *n = *state;
+	struct call *repair;
+	struct fetch_call f;
+
+	append(n, 0, 1, 1000);
+	append(n, 0, 1, 1000);
+	fetch_init(&f, 0, 1);
+	f.body.session_epoch = -1;
+	fetch_add(&f, 0, 0);
+	budget_init(&(struct budget_options){.bytes = 400000});
+	budget_charge(BUDGET_COPIES, budget_size());
+	f.body.replica_id = REPLICA_DEBUG;
+	repair = call_now(n, 0, API_FETCH, 12, &f.body);
+	budget_release(BUDGET_COPIES, budget_size());
+	budget_init(&(struct budget_options){0});
+	assert_int_equal(count_records(answer(repair, 0), 0), 1);
+	call_free(repair);
+}
+
 static void test_responses_shrink_when_files_and_memory_are_short(void **state)
 {
 	struct node *n = *state;
@@ -890,6 +912,7 @@ int main(void)
 		ONE(test_sizes),
 		ONE(test_few_batches_are_whole),
 		ONE(test_copies_of_waiting_fetches_are_limited),
+		ONE(test_a_repair_makes_progress_without_memory),
 		ONE(test_responses_shrink_when_files_and_memory_are_short),
 		ONE(test_waits_for_records_of_any_shard),
 		ONE(test_waits_no_longer_than_asked),
