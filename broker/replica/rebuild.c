@@ -261,15 +261,18 @@ static size_t records_verifiable_bytes(struct slice records)
 }
 
 /* The leader's high watermark may be waiting for this very replica to join the ISR, so a stale one
- * finally takes what it has. Responses are empty below the high watermark under a quota or a memory
- * limit, but also if a restart has left it in a compacted gap. */
-static int rebuild_take_nothing(struct rebuild *r, int64_t high_watermark, struct err *err)
+ * finally takes what it has. Responses are empty below the high watermark if a restart has left it
+ * in a compacted gap. A quota or an unusable batch must not pass for that: the old log may be the
+ * only other copy of the records that follow. */
+static int rebuild_take_nothing(struct rebuild *r, const struct fetch_response_partition_data *in,
+				bool is_throttled, struct err *err)
 {
 	const struct partition *p = r->partition;
-	const bool is_below = log_end_offset(r->copy) < high_watermark;
+	const bool is_below = log_end_offset(r->copy) < in->high_watermark;
+	const bool is_stuck_in_gap =
+		in->records.len == 0 && !is_throttled && p->isr.member_count < p->min_insync;
 
-	if (r->is_stale && r->wait_count == WAITS_MAX &&
-	    (!is_below || p->isr.member_count < p->min_insync)) {
+	if (r->is_stale && r->wait_count == WAITS_MAX && (!is_below || is_stuck_in_gap)) {
 		r->source_end_offset = log_end_offset(r->copy);
 		return REBUILD_AGAIN;
 	}
@@ -277,7 +280,8 @@ static int rebuild_take_nothing(struct rebuild *r, int64_t high_watermark, struc
 		r, is_below ? "its responses are empty" : "its high watermark is behind", err);
 }
 
-int rebuild_take(struct rebuild *r, const struct fetch_response_partition_data *in, struct err *err)
+int rebuild_take(struct rebuild *r, const struct fetch_response_partition_data *in,
+		 bool is_throttled, struct err *err)
 {
 	int64_t offset = log_end_offset(r->copy);
 	struct log_append_info info;
@@ -308,7 +312,7 @@ int rebuild_take(struct rebuild *r, const struct fetch_response_partition_data *
 		r->wait_count = 0;
 	if (log_end_offset(r->copy) > offset || offset >= r->source_end_offset)
 		return REBUILD_AGAIN;
-	return rebuild_take_nothing(r, in->high_watermark, err);
+	return rebuild_take_nothing(r, in, is_throttled, err);
 }
 
 /* ---- The swap -------------------------------------------------------------------------------- */

@@ -63,9 +63,9 @@ enum rebuild_result {
 
 /* Both return an enum rebuild_result, or an error that ends the rebuild. */
 MUST_USE int rebuild_step(struct rebuild *r, struct err *err);
-/* Takes the response to a read_uncommitted fetch. */
+/* Takes the response to a read_uncommitted fetch. `is_throttled`: it reports a throttle time. */
 MUST_USE int rebuild_take(struct rebuild *r, const struct fetch_response_partition_data *in,
-			  struct err *err);
+			  bool is_throttled, struct err *err);
 int64_t rebuild_offset(const struct rebuild *r);
 
 #endif

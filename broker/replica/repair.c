@@ -388,8 +388,10 @@ static void round_take(struct repair_attempt *a, struct peer *peer,
 
 /* ---- Fetching -------------------------------------------------------------------------------- */
 
-static void source_take(struct repair_attempt *a, const struct fetch_response_partition_data *in)
+static void source_take(struct repair_attempt *a, const struct fetch_response *response)
 {
+	const struct fetch_response_partition_data *in = response->responses->partitions;
+	const bool is_throttled = response->throttle_time_ms > 0;
 	struct partition *p = a->partition;
 	struct err err = {0};
 
@@ -400,7 +402,7 @@ static void source_take(struct repair_attempt *a, const struct fetch_response_pa
 			 STR(p->topic), p->index);
 		partition_clear_stale(p);
 	}
-	attempt_rebuild_continue(a, rebuild_take(a->rebuild, in, &err), &err);
+	attempt_rebuild_continue(a, rebuild_take(a->rebuild, in, is_throttled, &err), &err);
 }
 
 static bool attempt_is_cancelled(const struct repair_attempt *a)
@@ -434,7 +436,7 @@ static void round_fetch_done(struct channel_request *request, int rc, const stru
 				config_i64(set->config, CONFIG_FOLLOWER_REPLICATION_THROTTLED_RATE),
 				env_mono_us(set->options.env));
 		if (a->rebuild)
-			source_take(a, response->responses->partitions);
+			source_take(a, response);
 		else
 			round_take(a, peer, response->responses->partitions);
 	}

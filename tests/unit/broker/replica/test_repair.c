@@ -129,8 +129,10 @@ static void respond(void)
 				      (enum read_isolation)requested_isolation);
 	else
 		err_set(&err, -ECONNREFUSED, "connection refused");
-	if (peers_throttle)
+	if (peers_throttle) {
 		data.records.len = 0;
+		response.throttle_time_ms = 1000;
+	}
 	rq->response = &response;
 	rq->done(rq, err.code, &err);
 }
@@ -907,7 +909,7 @@ static void test_an_uncompacted_tail_is_only_truncated(void **state UNUSED)
 }
 
 /* The leader has restarted with a low high watermark, which waits for a second in-sync replica. */
-static void rebuild_below_min_isr(const char *layout, int64_t high_watermark)
+static void start_below_min_isr(const char *layout, int64_t high_watermark)
 {
 	write_log(self, layout);
 	write_log(&nodes[1], layout);
@@ -920,8 +922,35 @@ static void rebuild_below_min_isr(const char *layout, int64_t high_watermark)
 	assert_int_equal(follow_truncate(replica(self), 4, NULL), 0);
 	assert_true(partition_is_stale(replica(self)));
 	replica(self)->follow->lag = 0;
+}
+
+static void rebuild_below_min_isr(const char *layout, int64_t high_watermark)
+{
+	start_below_min_isr(layout, high_watermark);
 	(void)attempt();
 	assert_false(partition_is_stale(replica(self)));
+}
+
+/* The leader is the only in-sync replica, and ours may be the only other copy. */
+static void expect_kept_log(void)
+{
+	assert_int_equal(attempt().awaited_id, 2);
+	assert_true(partition_is_stale(replica(self)));
+	assert_string_equal(read_log(), "rrrr");
+}
+
+static void test_a_quota_is_not_taken_for_a_gap(void **state UNUSED)
+{
+	start_below_min_isr("rrrr|r", 5);
+	peers_throttle = true;
+	expect_kept_log();
+}
+
+static void test_a_damaged_leader_epoch_is_not_taken_for_a_gap(void **state UNUSED)
+{
+	start_below_min_isr("rrrr|r", 5);
+	flip_byte(&nodes[1], 0, BATCH_BYTES + 12); /* no checksum covers it */
+	expect_kept_log();
 }
 
 static void test_a_high_watermark_in_a_gap_does_not_block_a_rebuild(void **state UNUSED)
@@ -1354,6 +1383,8 @@ int main(void)
 		TEST(test_compacted_records_above_the_checkpoint_count),
 		TEST(test_compacted_records_below_the_checkpoint_do_not_count),
 		TEST(test_an_uncompacted_tail_is_only_truncated),
+		TEST(test_a_quota_is_not_taken_for_a_gap),
+		TEST(test_a_damaged_leader_epoch_is_not_taken_for_a_gap),
 		TEST(test_a_high_watermark_in_a_gap_does_not_block_a_rebuild),
 		TEST(test_a_rebuilt_log_that_lacks_committed_records_may_not_lead),
 		TEST(test_a_rebuilt_log_with_all_committed_records_may_lead),
