@@ -164,6 +164,9 @@ refuses()
 	cat rows - <<<1,x | refuses "--key-field" --input csv --key-field id
 	sed 's/^zip,pad/n/; s/,.*//; $a 1.5' rows |
 		refuses "line 2002: value: n" --input csv --registry "$REGISTRY" --value-schema r.avsc
+	# Inferred types need a pass of their own before the records can be checked.
+	printf '%s\n' a '"{""id"":1}"' '"{""di"":2}"' |
+		refuses "line 3: --key-field" --input csv --key-field a.id
 	run ! kav registry show --registry "$REGISTRY" "$T-value"
 	[ -z "$(got "$T")" ]
 
