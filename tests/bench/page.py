@@ -53,6 +53,11 @@ def catch_up_rows(link: str) -> list[Row]:
             Row("the same during curl's download", "distant", link, "during curl", "alone")]
 
 
+def feature_rows(section: str, labels: dict[str, str]) -> list[Row]:
+    return [Row(label, section, title, versus=f"plain {section}")
+            for title, label in labels.items()]
+
+
 MEMORY = Row("resident memory, idle", "start", "resident memory")
 COMMAND = Row("`topics --list`, exec to exit", "cli", "topics --list")
 ONE_TEST = Row("a test with its own broker, from start to cleanup", "one_test", "start, topic")
@@ -84,6 +89,17 @@ TABLES = {
         REPLICATED,
     ],
     "stock_clients": with_cpu([*LIBRDKAFKA, *JAVA]),
+    "durable": [
+        *(Row(f"{client} in bulk, {count} partitions", "durable_bulk", f"{client}, {count} ")
+          for client in ("librdkafka", "Java") for count in (6, 100)),
+        Row("sequential transactions", "durable_transactions", "transactions"),
+        Row("one record at a time, 1 client", "durable_single", "1 client"),
+        Row("the same, 16 clients", "durable_single", "16 clients"),
+    ],
+    "durable_latency": [
+        Row("one client's acknowledgement, median", "durable_latency", "one client",
+            versus="the baseline with `fdatasync`"),
+    ],
     "reads": [
         *with_cpu([Row("consume in a share group", "share", "records consumed in a share group"),
                    Row("consume from a cold cache", "catch_up", "records consumed")]),
@@ -127,6 +143,23 @@ TABLES = {
         Row("`--jq '{id, amount}'`", "search", "projection", versus="DuckDB plus the plain read"),
         Row("`--json`", "search", "json", versus="the plain read"),
         Row("`producer --compression-codec gzip`", "search", "gzip", versus="kcat"),
+    ],
+    "features": [
+        *feature_rows("reading", {
+            "--grep, ASCII": "`consumer --grep`",
+            "--jq, an assignment": "`--jq '.paid = true'`",
+            "a pipe into jq": "a pipe into jq",
+            "--latest": "`--latest`",
+            "--sort time": "`--sort time`",
+            "Avro, readable": "reading Avro",
+            "--exec --batch": "`--exec cat --batch 10000`",
+            "copy, plain": "`copy`",
+            "copy --jq": "`copy --jq`",
+            "copy --pipe": "`copy --json --pipe cat`"}),
+        *feature_rows("writing", {
+            "--input csv": "`producer --input csv`",
+            "Avro from JSON": "writing Avro from JSON",
+            "Avro from CSV": "writing Avro from CSV"}),
     ],
     "connect": [
         Row("PostgreSQL source, streaming", "connect_stream", "inserts"),
