@@ -386,6 +386,7 @@ int sender_commit(struct console *c, struct err *err)
 	rc = producer_commit(s->producer, err);
 	if (rc < 0)
 		return sender_fail_txn(s, rc, err);
+	producer_settle(s->producer);
 	console_say(c, TONE_GREEN, "transaction committed");
 	sender_close(c);
 	return 0;

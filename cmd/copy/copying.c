@@ -766,8 +766,7 @@ static void session_end(struct copying *c, bool is_done)
 	if (c->dirty_count > 0 || c->in_transaction)
 		session_abort(c);
 	else if (is_done && c->producer)
-		/* So that consumers see the whole copy at once; if this fails, a moment later. */
-		(void)!producer_settle(c->producer, NULL);
+		producer_settle(c->producer);
 	/* Any session may be the last to join the group. */
 	if (c->reader.consumer && !c->must_fence)
 		consumer_set_retention(c->reader.consumer, c->options.retention);

@@ -97,6 +97,8 @@ int txns_end(struct producing *p, int rc, const struct err *run_err)
 		rc = txns_commit(p, &err);
 	err.code = rc;
 	p->is_told = p->delivery.failed_count > 0;
+	if (rc == 0 && p->producer)
+		producer_settle(p->producer);
 	if (rc == 0 || (rc == E_INTERRUPTED && !t->is_open))
 		return signals_exit_code(&p->signals, EXIT_OK);
 	if (t->is_open && !txns_abort(p, &err)) {

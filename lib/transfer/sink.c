@@ -685,11 +685,11 @@ void sink_close(struct transfer *t, bool is_done)
 {
 	struct sink *s = &t->sink;
 
-	/* If these fail, the next session or the transaction's timeout does the same. */
+	/* If the abort fails, the next session or the transaction's timeout does the same. */
 	if (s->in_transaction)
 		(void)!producer_abort(s->producer, NULL);
-	else if (is_done && s->producer && !t->options.avoids_transactions)
-		(void)!producer_settle(s->producer, NULL);
+	else if (is_done && s->producer)
+		producer_settle(s->producer);
 	producer_free(s->producer);
 	s->producer = NULL;
 	s->in_transaction = false;

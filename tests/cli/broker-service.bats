@@ -489,3 +489,18 @@ check_certificate()
 	awk '/unfinished/ && ++count > most { most = count } /resumed/ { count-- }
 		END { print most; exit most < 8 }' syncs
 }
+
+# The markers of a transaction are written and synced after the response to its commit.
+@test "broker: on a slow disk, a transaction is visible when the producer has finished" {
+	strace -o /dev/null true || skip "needs strace"
+	node_format 1 transaction.state.log.{replication.factor,min.isr,num.partitions}=1
+	ASAN_OPTIONS=${ASAN_OPTIONS-}:detect_leaks=0 node_start 1
+	kav_b producer orders --transactional-id loader --value 1
+	strace -f -o /dev/null -e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_enter=500ms \
+		-p "${PIDS[1]}" 2>strace.log 3>&- &
+	wait_for 60 grep -q attached strace.log
+	kav_b producer orders --transactional-id loader --value 2
+	[ "$(kav_b consumer orders --tail 2 | xargs)" = "1 2" ]
+	kav_b transactions describe loader | grep CompleteCommit
+	kill $!
+}

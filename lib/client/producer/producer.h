@@ -147,8 +147,9 @@ MUST_USE int producer_commit(struct producer *p, struct err *err);
  * response, or one that leaves the outcome open. A commit or an abort that succeeds, or E_EXISTS
  * from the abort, resolves that; an error such as PRODUCER_FENCED does not. */
 bool producer_is_in_doubt(const struct producer *p);
-/* Waits until readers see what was committed last: markers are written behind the commit. */
-MUST_USE int producer_settle(struct producer *p, struct err *err);
+/* Waits until consumers see the last commit, whose markers are written after its response. The
+ * commit stands even if the wait fails or is interrupted. Begin no transaction afterwards. */
+void producer_settle(struct producer *p);
 /* Drops what was not delivered; nothing becomes visible. E_EXISTS: the commit before has been done.
  * Another error of a broker is for good: the producer can only be freed. */
 MUST_USE int producer_abort(struct producer *p, struct err *err);

@@ -138,6 +138,8 @@ struct txn {
 	bool is_in_doubt;   /* a request to commit it may have been carried out */
 	bool wants_epoch;   /* before the next one */
 	struct err failed;  /* code != 0: it can only be aborted */
+	/* The last EndTxn, for producer_settle(). */
+	struct end_txn_request end_request;
 	/* AddPartitionsToTxn: one at a time. */
 	bool has_new_parts; /* a partition with batches may not have been added yet */
 	bool is_adding;

@@ -532,28 +532,32 @@ static bool txn_commit_is_open(const struct call *call)
 	       kafka_error_is_retriable(r->error_code);
 }
 
-/* Sends EndTxn, unless the coordinator cannot know of the transaction. */
-static int txn_end(struct producer *p, bool commits, struct err *err)
+static struct call txn_end_call(const struct txn *t)
 {
-	struct txn *t = &p->txn;
-	struct end_txn_request request;
-	const struct end_txn_response *r;
-	struct call call = {
+	return (struct call){
 		.target = TO_TXN(t->id),
 		.api_key = API_END_TXN,
 		.version_min = t->version >= TXN_V2 ? TXN_V2_API_VERSION : 0,
 		.version_max = t->version >= TXN_V2 ? TXN_V2_API_VERSION : TXN_V1_API_VERSION_MAX,
-		.request = &request,
+		.request = &t->end_request,
 	};
+}
+
+/* Sends EndTxn, unless the coordinator cannot know of the transaction. */
+static int txn_end(struct producer *p, bool commits, struct err *err)
+{
+	struct txn *t = &p->txn;
+	const struct end_txn_response *r;
+	struct call call = txn_end_call(t);
 	int rc;
 
 	if (!t->is_told)
 		return 0;
-	WIRE_INIT(end_txn_request, &request);
-	request.transactional_id = t->id;
-	request.producer_id = p->producer_id;
-	request.producer_epoch = p->producer_epoch;
-	request.committed = commits;
+	WIRE_INIT(end_txn_request, &t->end_request);
+	t->end_request.transactional_id = t->id;
+	t->end_request.producer_id = p->producer_id;
+	t->end_request.producer_epoch = p->producer_epoch;
+	t->end_request.committed = commits;
 	rc = txn_call(p, &call, err);
 	r = call.response;
 	if (rc == 0 && !r->error_code)
@@ -589,11 +593,17 @@ bool producer_is_in_doubt(const struct producer *p)
 	return p->txn.is_in_doubt;
 }
 
-int producer_settle(struct producer *p, struct err *err)
+/* The coordinator responds to a repeated commit with CONCURRENT_TRANSACTIONS, which is retried,
+ * until all markers are written. */
+void producer_settle(struct producer *p)
 {
+	struct call call = txn_end_call(&p->txn);
+
 	assert(!p->txn.is_open);
-	/* The coordinator bumps the epoch only after all transaction markers are written. */
-	return txn_is_used(p) && p->txn.is_told ? txn_ask_epoch(p, err) : 0;
+	if (!p->txn.end_request.committed)
+		return;
+	(void)txn_call(p, &call, NULL);
+	call_fini(&call);
 }
 
 static bool txn_is_quiet(void *ctx)

@@ -340,6 +340,28 @@ static void a_commit_without_an_answer_is_sent_again(void **state)
 	teardown(&f);
 }
 
+static void settling_repeats_the_last_commit_until_it_is_complete(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "");
+	begin(&f);
+	assert_int_equal(send_to(&f, 0), 0);
+	assert_int_equal(producer_flush(f.p, 5000, NULL), 0);
+	abort_it(&f);
+	producer_settle(f.p);
+	begin(&f);
+	assert_int_equal(send_to(&f, 0), 0);
+	commit(&f);
+	begin(&f);
+	commit(&f);
+	fail_once(&f, API_END_TXN, KERR_CONCURRENT_TRANSACTIONS);
+	producer_settle(f.p);
+	assert_string_equal(f.m.txn_story, "init add abort init add commit commit commit");
+	teardown(&f);
+}
+
 static void an_abort_tells_if_the_commit_was_done(void **state)
 {
 	struct fixture f;
@@ -440,6 +462,7 @@ int main(void)
 		cmocka_unit_test(an_expired_id_is_renewed_with_its_old_epoch),
 		cmocka_unit_test(expiry_is_fatal_with_a_successor_after_a_write_or_twice),
 		cmocka_unit_test(a_commit_without_an_answer_is_sent_again),
+		cmocka_unit_test(settling_repeats_the_last_commit_until_it_is_complete),
 		cmocka_unit_test(an_abort_tells_if_the_commit_was_done),
 		cmocka_unit_test(a_commit_that_is_fenced_after_a_lost_response_is_in_doubt),
 		cmocka_unit_test(offsets_are_part_of_the_transaction),
