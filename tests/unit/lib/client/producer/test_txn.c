@@ -358,7 +358,7 @@ static void settling_repeats_the_last_commit_until_it_is_complete(void **state)
 	commit(&f);
 	fail_once(&f, API_END_TXN, KERR_CONCURRENT_TRANSACTIONS);
 	producer_settle(f.p);
-	assert_string_equal(f.m.txn_story, "init add abort init add commit commit commit");
+	assert_string_equal(f.m.txn_story, "init add abort renew add commit commit commit");
 	teardown(&f);
 }
 
