@@ -33,6 +33,7 @@ struct groups_policy groups_policy_of(const struct run *run)
 		.ignores_fetches = true,
 		.keeps_unknown_type = true,
 		.stops_at_failure = true,
+		.trusts_listing = true,
 		.requires_reset_scope = true,
 		.selects_unlisted_groups = true,
 		.selects_other_readers = true,

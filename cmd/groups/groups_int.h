@@ -72,6 +72,7 @@ struct groups_policy {
 
 	/* Resetting and deleting */
 	bool stops_at_failure;        /* in order, keeping the changes that precede it */
+	bool trusts_listing;          /* --all-groups does not wait for missing coordinators */
 	bool requires_reset_scope;    /* --all-topics is not the default */
 	bool selects_unlisted_groups; /* --all-groups includes those that --from-file lacks */
 	bool selects_other_readers;   /* and with --topic, those that do not read it */

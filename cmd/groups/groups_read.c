@@ -23,24 +23,28 @@ bool groups_types_include(unsigned types, const struct group_view *view)
 	return types == GROUPS_ALL || (group_view_reads_topics(view) && types & 1u << view->type);
 }
 
-int groups_list(struct groups *g, unsigned types, struct group_view **out, size_t *count,
-		struct err *err)
+static int list_read(struct groups *g, struct group_listing *all, struct err *err)
 {
-	struct group_listing all;
-	int rc = admin_groups_list(g->client, g->allows_partial, g->arena, &all, err);
+	int rc = admin_groups_list(g->client, g->allows_partial, g->arena, all, err);
 
-	*out = all.groups;
-	*count = 0;
 	if (rc < 0)
 		return rc;
-	if (all.failure_count > 0 && (!g->allows_partial || all.count == 0)) {
-		*err = all.failures[0];
+	if (all->failure_count > 0 && (!g->allows_partial || all->count == 0)) {
+		*err = all->failures[0];
 		return err->code;
 	}
-	for (size_t i = 0; i < all.failure_count; i++) {
-		print_error("%s: %s\n", g->run->name, err_message(&all.failures[i]));
+	for (size_t i = 0; i < all->failure_count; i++) {
+		print_error("%s: %s\n", g->run->name, err_message(&all->failures[i]));
 		g->is_partial = true;
 	}
+	return 0;
+}
+
+/* Keeps the groups of these types, and returns their number. */
+static size_t list_filter(const struct groups *g, unsigned types, struct group_listing all)
+{
+	size_t count = 0;
+
 	for (size_t i = 0; i < all.count; i++) {
 		struct group_view view = all.groups[i];
 
@@ -50,9 +54,20 @@ int groups_list(struct groups *g, unsigned types, struct group_view **out, size_
 			view.type = GROUP_UNKNOWN;
 		if (view.state.len == 0)
 			view.state = STR_LIT("Unknown");
-		all.groups[(*count)++] = view;
+		all.groups[count++] = view;
 	}
-	return 0;
+	return count;
+}
+
+int groups_list(struct groups *g, unsigned types, struct group_view **out, size_t *count,
+		struct err *err)
+{
+	struct group_listing all;
+	int rc = list_read(g, &all, err);
+
+	*out = all.groups;
+	*count = rc == 0 ? list_filter(g, types, all) : 0;
+	return rc;
 }
 
 static bool list_warn_offline(const struct groups *g)
@@ -66,74 +81,43 @@ static bool list_warn_offline(const struct groups *g)
 	return count > 0;
 }
 
-/* The same for a user who may not describe the topic. If no group is listed, a lookup might create
- * it. The probe's names extend the lowest id, since brokers list groups in any order. */
-static bool list_probe_offline(const struct groups *g, const struct group_view *listed,
-			       size_t count)
+static int list_complete(struct groups *g, struct group_listing *all, struct err *err)
 {
-	const struct group_view *lowest = NULL;
+	struct listing_check check = {0};
 	struct err why = {0};
-
-	for (size_t i = 0; i < count; i++)
-		if (!lowest || str_cmp(listed[i].id, lowest->id) < 0)
-			lowest = &listed[i];
-
-	int rc = lowest ? admin_groups_check_coordinators(g->client, lowest->id, &why) : E_KAFKA;
-
-	if (rc == E_KAFKA) {
-		output_note(g->run, "without Describe on %s, groups whose coordinator is offline "
-			    "would be missed", OFFSETS_TOPIC);
-		return false;
-	}
-	if (rc < 0)
-		print_error("%s: groups may be missing: %s\n", g->run->name, err_message(&why));
-	return rc < 0;
-}
-
-/* Lists again once the coordinators have opened their logs. */
-static int list_repeat(struct groups *g, unsigned types, struct group_view **out, size_t *count,
-		       struct err *err)
-{
-	const struct client_topic *t = client_topic(g->client, STR_LIT(OFFSETS_TOPIC));
-	struct err why = {0};
-
-	if (t->partition_count == 0)
-		return 0;
-
-	int rc = group_list_await_logs(g->client, (size_t)t->partition_count, g->arena, &why);
+	int rc = group_listing_complete(all, &check, g->client, g->arena, &why);
 
 	if (rc == E_INTERRUPTED)
 		return err_set(err, rc, "%s", err_text(rc));
 	if (rc < 0) {
 		print_error("%s: groups may be missing: %s\n", g->run->name, err_message(&why));
 		g->is_partial = true;
+	} else if (check.is_unchecked) {
+		output_note(g->run, "without Describe on %s, groups whose coordinator is offline "
+			    "would be missed", OFFSETS_TOPIC);
 	}
-	return groups_list(g, types, out, count, err);
+	return 0;
 }
 
 static int list_check_coordinators(struct groups *g, unsigned types, struct group_view **out,
 				   size_t *count, struct err *err)
 {
-	bool changes_groups = verb_is(g->run, "reset delete");
+	/* A mere listing is not worth the wait, nor the denials that brokers may log. */
+	bool needs_all = verb_is(g->run, "reset delete") && !g->policy.trusts_listing;
+	struct group_listing all;
 	int rc;
 
-	if (!g->allows_partial && !changes_groups)
+	if (!g->allows_partial && !needs_all)
 		return groups_list(g, types, out, count, err);
 	client_want_topic(g->client, STR_LIT(OFFSETS_TOPIC), false);
-	rc = groups_list(g, types, out, count, err);
-
-	bool is_incomplete = list_warn_offline(g);
-	bool is_hidden = client_topic(g->client, STR_LIT(OFFSETS_TOPIC))->error ==
-			 KERR_TOPIC_AUTHORIZATION_FAILED;
-
-	/* Brokers log each probe that they deny, which is too much for a mere listing. */
-	if (rc == 0 && is_hidden && changes_groups)
-		is_incomplete = list_probe_offline(g, *out, *count);
-	else if (rc == 0 && changes_groups && !is_incomplete)
-		rc = list_repeat(g, types, out, count, err);
-	if (is_incomplete && (changes_groups || g->args->topics.count > 0))
-		g->is_partial = true;
+	rc = list_read(g, &all, err);
+	if (list_warn_offline(g))
+		g->is_partial |= needs_all || g->args->topics.count > 0;
+	else if (rc == 0 && needs_all)
+		rc = list_complete(g, &all, err);
 	client_unwant_topic(g->client, STR_LIT(OFFSETS_TOPIC));
+	*out = all.groups;
+	*count = rc == 0 ? list_filter(g, types, all) : 0;
 	return rc;
 }
 

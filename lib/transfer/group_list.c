@@ -1,34 +1,219 @@
-/* Lists the groups of a cluster, and reads their offsets. */
+/* Lists the groups of a cluster, and reads their offsets.
+ *
+ * ListGroups silently omits a partition of the offsets topic that has no leader, or whose leader
+ * has not begun to load it: Apache's broker opens all its logs first. A request that names a group
+ * fails in those states, and is retried. So a complete listing has three steps:
+ *
+ *	list	gives a name that ACLs allow, and the groups whose coordinator is about to move
+ *	await	OffsetFetch for one unused name in each partition
+ *	list	gives the groups that had no coordinator
+ *
+ * A group is then missed only if its coordinator changes twice, during both listings. No response
+ * tells which partitions it covers.
+ * Source: GroupCoordinatorService.listGroups(), CoordinatorRuntime.withActiveContextOrThrow() */
 #include "transfer/transfer_int.h"
 
-#include "base/clock.h"
 #include "base/java_hash.h"
 #include "base/mem.h"
 #include "client/admin/admin.h"
 #include "client/denials.h"
+#include "client/transient.h"
+#include "cluster/hidden.h"
 #include "cluster/state.h"
 #include "transfer/retry.h"
 
-#define OFFSETS_TOPIC "__consumer_offsets"
+#define OFFSETS_TOPIC GROUP_OFFSETS_TOPIC
+/* If ACLs hide the number of partitions. The default is 50. */
+#define ASSUMED_PARTITION_COUNT ((size_t)100)
 /* Bounds the memory for responses that have every partition for every group. */
 #define NAMED_OFFSETS_MAX ((size_t)50000)
 
-int group_list_add(struct group_list *list, struct client *client, struct arena *arena,
-		   struct err *err)
+static int listing_read(struct group_listing *out, struct client *client, struct arena *arena,
+			struct err *err)
 {
-	const struct group_list known = *list;
-	struct group_listing all;
 	/* A broker that has left would be waited for, and one that has come would be missed. */
 	int rc = client_refresh_wait(client, err);
 
 	if (rc == 0)
-		rc = admin_groups_list(client, false, arena, &all, err);
+		rc = admin_groups_list(client, false, arena, out, err);
+	if (rc != 0 || out->failure_count == 0)
+		return rc;
+	*err = out->failures[0];
+	return err->code;
+}
+
+static struct position *offsets_partitions(struct arena *arena, size_t count)
+{
+	struct position *at = arena_array(arena, count + 1, sizeof(*at));
+
+	for (size_t i = 0; i < count; i++)
+		at[i] = (struct position){.topic = STR_LIT(OFFSETS_TOPIC), .partition = (int32_t)i};
+	return at;
+}
+
+/* ---- Waiting for coordinators -------------------------------------------------------------- */
+
+struct probing {
+	struct listing_check *check;
+	struct client *client;
+	struct arena *arena;
+	struct str stem; /* a group's name, so that its prefixed ACL allows the probes */
+	bool is_refused; /* some probe has failed for another reason than an outage */
+};
+
+/* The suffix is `index` in the base of Java's hash, so that consecutive probes have consecutive
+ * hashes, and thus partitions. */
+static struct str probe_name(const struct probing *p, size_t index)
+{
+	char suffix[] = "0000";
+
+	for (size_t i = sizeof(suffix) - 1; i-- > 0; index /= 31)
+		suffix[i] = (char)('0' + index % 31);
+	return str_of(arena_printf(p->arena, "%.*s-kavka-probe-%s", STR(p->stem), suffix));
+}
+
+static int probing_fail(const struct probing *p, const struct group_view *view, struct err *err)
+{
+	size_t count = p->check->partition_count;
+
+	*err = *view->error;
+	if (count == 0)
+		return err_add(err, err->code, "a group coordinator is unavailable");
+	return err_add(err, err->code, "the groups of " OFFSETS_TOPIC "-%zu have no coordinator",
+		       (size_t)java_hash_abs(view->id) % count);
+}
+
+/* Queries `probe_count` probes and the groups of `names`. */
+static int probing_send(struct probing *p, const struct group_query *query, size_t probe_count,
+			const struct str *names, size_t name_count, struct err *err)
+{
+	size_t count = probe_count + name_count;
+	struct group_view *views = arena_array(p->arena, count + 1, sizeof(*views));
+
+	for (size_t i = 0; i < count; i++)
+		views[i].id = i < probe_count ? probe_name(p, i) : names[i - probe_count];
+
+	int rc = admin_groups_read(p->client, query, views, count, p->arena, err);
+
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		const struct err *why = views[i].error;
+		bool is_probe = i < probe_count;
+
+		if (!why)
+			continue;
+		if (is_probe ? client_error_is_transient(why->code, why) : retry_is_transient(why))
+			return probing_fail(p, &views[i], err);
+		p->is_refused |= is_probe;
+	}
+	return rc;
+}
+
+static bool topic_is_offsets(void *ctx UNUSED, struct str name)
+{
+	return str_is(name, OFFSETS_TOPIC);
+}
+
+/* 1 if the offsets topic exists, 0 if not or if that is unknown: a probe would create it. */
+static int probing_find_topic(struct probing *p, bool has_groups, struct err *err)
+{
+	struct hidden_topics stored = {.arena = p->arena, .matters = topic_is_offsets};
+	struct metadata_response *m;
+	int rc = admin_metadata(p->client, &STR_LIT(OFFSETS_TOPIC), 1, p->arena, &m, err);
+
+	if (rc < 0 || m->topics_count == 0)
+		return rc;
+	p->check->partition_count = (size_t)m->topics->partitions_count;
+	if (m->topics->error_code != KERR_TOPIC_AUTHORIZATION_FAILED)
+		return p->check->partition_count > 0;
+	if (has_groups)
+		return 1;
+	rc = hidden_search(&stored, p->client, err);
+	p->check->is_unchecked = stored.count == 0 && hidden_are_possible(&stored);
+	return rc < 0 ? rc : stored.count > 0;
+}
+
+/* `listing` is sorted. */
+static int probing_await(struct probing *p, const struct group_listing *listing, struct err *err)
+{
+	const struct group_query locate = {0}, fetch = {.with_offsets = true};
+	struct listing_check *check = p->check;
+	struct str *unlisted = arena_array(p->arena, check->known_count + 1, sizeof(*unlisted));
+	size_t unlisted_count = 0;
+
+	for (size_t i = 0; i < check->known_count; i++)
+		if (!bsearch(&check->known[i].name, listing->groups, listing->count,
+			     sizeof(*listing->groups), str_order))
+			unlisted[unlisted_count++] = check->known[i].name;
+	unlisted_count = names_sort_unique(unlisted, unlisted_count);
+	if (listing->count > 0)
+		p->stem = listing->groups[0].id;
+	else
+		p->stem = unlisted_count > 0 ? unlisted[0] : STR_LIT("group");
+
+	int rc = probing_find_topic(p, listing->count + unlisted_count > 0, err);
+	size_t count = check->partition_count;
+
+	if (rc <= 0)
+		return rc;
+	/* Brokers log each denial, so a single name goes first. */
+	rc = probing_send(p, &locate, 1, NULL, 0, err);
+
+	size_t probe_count = count > 0 ? count : ASSUMED_PARTITION_COUNT;
+
+	if (rc == 0)
+		rc = probing_send(p, &fetch, p->is_refused ? 0 : probe_count, unlisted,
+				  unlisted_count, err);
+	check->is_unchecked = p->is_refused && count == 0;
+	if (rc < 0 || !p->is_refused || count == 0)
+		return rc;
+	/* Every group request needs a right on the name. This needs none, but succeeds as soon as
+	 * the logs are open, which is shortly before their load begins. */
+	return reader_list_offsets(p->client, OFFSET_BEGINNING, false,
+				   offsets_partitions(p->arena, count), count, err);
+}
+
+int group_listing_complete(struct group_listing *listing, struct listing_check *check,
+			   struct client *client, struct arena *arena, struct err *err)
+{
+	struct probing p = {.check = check, .client = client, .arena = arena};
+	struct group_listing later;
+	struct group_view *all;
+	size_t count;
+
+	qsort(listing->groups, listing->count, sizeof(*all), str_order);
+	denials_begin_probe();
+	int rc = probing_await(&p, listing, err);
+	denials_end_probe();
+
+	if (rc == 0)
+		rc = listing_read(&later, client, arena, err);
 	if (rc != 0)
 		return rc;
-	if (all.failure_count > 0) {
-		*err = all.failures[0];
-		return err->code;
-	}
+	all = arena_array(arena, listing->count + later.count + 1, sizeof(*all));
+	for (count = 0; count < later.count; count++)
+		all[count] = later.groups[count];
+	qsort(all, later.count, sizeof(*all), str_order);
+	for (size_t i = 0; i < listing->count; i++)
+		if (!bsearch(&listing->groups[i].id, all, later.count, sizeof(*all), str_order))
+			all[count++] = listing->groups[i];
+	*listing = (struct group_listing){.groups = all, .count = count};
+	return 0;
+}
+
+/* ---- Lists --------------------------------------------------------------------------------- */
+
+/* With `check`, the listing is completed. */
+static int list_extend(struct group_list *list, struct listing_check *check, struct client *client,
+		       struct arena *arena, struct err *err)
+{
+	const struct group_list known = *list;
+	struct group_listing all;
+	int rc = listing_read(&all, client, arena, err);
+
+	if (rc == 0 && check)
+		rc = group_listing_complete(&all, check, client, arena, err);
+	if (rc != 0)
+		return rc;
 	list->items = arena_array(arena, known.count + all.count + 1, sizeof(*list->items));
 	for (size_t i = 0; i < known.count; i++)
 		list->items[i] = known.items[i];
@@ -46,6 +231,23 @@ int group_list_add(struct group_list *list, struct client *client, struct arena 
 	qsort(list->items, list->count, sizeof(*list->items), str_order);
 	return 0;
 }
+
+int group_list_add(struct group_list *list, struct client *client, struct arena *arena,
+		   struct err *err)
+{
+	return list_extend(list, NULL, client, arena, err);
+}
+
+int group_list_read(struct group_list *out, struct client *client, struct arena *arena,
+		    struct err *err)
+{
+	struct listing_check check = {0};
+
+	*out = (struct group_list){0};
+	return list_extend(out, &check, client, arena, err);
+}
+
+/* ---- Offsets ------------------------------------------------------------------------------- */
 
 int group_offsets_check(const struct group_view *group, const struct transfer *only,
 			struct err *err)
@@ -83,144 +285,6 @@ struct groups_reading {
 	struct transfer_group *groups;
 	size_t count;
 };
-
-/* For a principal that may not describe OFFSETS_TOPIC. One that has only literal group ACLs cannot
- * detect a missing coordinator. */
-static int reading_probe_coordinators(const struct groups_reading *r, struct client *client,
-				      struct err *err)
-{
-	struct err why = {0};
-
-	if (r->listed.count == 0)
-		return 0;
-
-	int rc = admin_groups_check_coordinators(client, r->listed.items[0].name, &why);
-
-	if (rc == 0 || rc == E_KAFKA)
-		return 0;
-	*err = why;
-	return rc;
-}
-
-/* E_TIMEOUT while a partition of OFFSETS_TOPIC has no leader. */
-static int reading_check_coordinators(struct groups_reading *r, struct client *client,
-				      struct err *err)
-{
-	struct metadata_response *m;
-
-	denials_begin_probe();
-	int rc = admin_metadata(client, &STR_LIT(OFFSETS_TOPIC), 1, r->arena, &m, err);
-	denials_end_probe();
-
-	if (rc < 0 || m->topics_count == 0)
-		return rc;
-	if (m->topics->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
-		return reading_probe_coordinators(r, client, err);
-	for (int32_t i = 0; i < m->topics->partitions_count; i++)
-		if (m->topics->partitions[i].leader_id < 0)
-			return err_set(err, E_TIMEOUT,
-				       "the groups of " OFFSETS_TOPIC "-%d have no coordinator",
-				       m->topics->partitions[i].partition_index);
-	r->partition_count = (size_t)m->topics->partitions_count;
-	return 0;
-}
-
-/* A broker lists only the groups of the partitions that it leads, so those of a partition without a
- * leader would be missing silently. */
-static int reading_await_coordinators(struct groups_reading *r, struct client *client,
-				      struct err *err)
-{
-	int64_t deadline_ms = clock_mono_ms() + client_config_int(client_config_of(client),
-								  CC_DEFAULT_API_TIMEOUT_MS);
-
-	for (unsigned attempt = 1;; attempt++) {
-		int rc = reading_check_coordinators(r, client, err);
-
-		if (rc != E_TIMEOUT || clock_mono_ms() >= deadline_ms)
-			return rc;
-		if (client_sleep(client, client_backoff_ms(client, attempt)) < 0)
-			return err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
-	}
-}
-
-static struct position *offsets_partitions(struct arena *arena, size_t count)
-{
-	struct position *at = arena_array(arena, count + 1, sizeof(*at));
-
-	for (size_t i = 0; i < count; i++)
-		at[i] = (struct position){.topic = STR_LIT(OFFSETS_TOPIC), .partition = (int32_t)i};
-	return at;
-}
-
-int group_list_await_logs(struct client *client, size_t partition_count, struct arena *arena,
-			  struct err *err)
-{
-	if (partition_count == 0)
-		return 0;
-	return reader_list_offsets(client, OFFSET_BEGINNING, false,
-				   offsets_partitions(arena, partition_count), partition_count,
-				   err);
-}
-
-/* The brokers respond at different times, so a group whose coordinator moves in between may be in
- * no response. A second round finds it, and also the groups that had no coordinator in the
- * first. */
-static int reading_list(struct groups_reading *r, struct client *client, struct err *err)
-{
-	int rc = group_list_add(&r->listed, client, r->arena, err);
-
-	if (rc == 0)
-		rc = reading_await_coordinators(r, client, err);
-	if (rc == 0)
-		rc = group_list_await_logs(client, r->partition_count, r->arena, err);
-	return rc < 0 ? rc : group_list_add(&r->listed, client, r->arena, err);
-}
-
-int group_list_read(struct group_list *out, struct client *client, struct arena *arena,
-		    struct err *err)
-{
-	struct groups_reading r = {.arena = arena};
-	int rc = reading_list(&r, client, err);
-
-	*out = r.listed;
-	return rc;
-}
-
-/* The listing can still lack groups: without Describe on OFFSETS_TOPIC, and between the moments
- * when Apache's broker opens its logs and schedules their load. A request that names a group is
- * retried until its coordinator has loaded it. */
-static int reading_await_known(struct groups_reading *r, struct client *client,
-			       const struct transfer_group *known, size_t known_count,
-			       struct err *err)
-{
-	const struct group_query query = {.with_offsets = true};
-	struct str *names = arena_array(r->arena, known_count + 1, sizeof(*names));
-	size_t count = 0;
-
-	for (size_t i = 0; i < known_count; i++)
-		if (!bsearch(&known[i].name, r->listed.items, r->listed.count,
-			     sizeof(*r->listed.items), str_order))
-			names[count++] = known[i].name;
-	if (count == 0)
-		return 0;
-	count = names_sort_unique(names, count);
-
-	struct group_view *views = arena_array(r->arena, count, sizeof(*views));
-
-	for (size_t i = 0; i < count; i++)
-		views[i].id = names[i];
-	denials_begin_probe();
-	int rc = admin_groups_read(client, &query, views, count, r->arena, err);
-	denials_end_probe();
-
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		if (views[i].error && retry_is_transient(views[i].error)) {
-			*err = *views[i].error;
-			return err_add(err, err->code, "a group coordinator is unavailable");
-		}
-	}
-	return rc < 0 ? rc : group_list_add(&r->listed, client, r->arena, err);
-}
 
 /* A request for all offsets omits a partition whose first offset is still in a transaction; only a
  * request that names the partition reveals it. Naming every partition for every group would be
@@ -331,10 +395,10 @@ int transfer_read_groups(struct client *client, const struct transfer *last_run,
 			 struct err *err)
 {
 	struct groups_reading r = {.arena = arena, .last_run = last_run};
-	int rc = reading_list(&r, client, err);
+	struct listing_check check = {.known = known, .known_count = known_count};
+	int rc = list_extend(&r.listed, &check, client, arena, err);
 
-	if (rc == 0)
-		rc = reading_await_known(&r, client, known, known_count, err);
+	r.partition_count = check.partition_count;
 	r.groups = arena_array(arena, r.listed.count + 1, sizeof(*r.groups));
 	if (rc == 0 && last_run)
 		rc = reading_find_transactions(&r, client, err);

@@ -21,11 +21,23 @@ MUST_USE int group_list_add(struct group_list *list, struct client *client, stru
 /* All groups, also those whose coordinator is being elected or moves meanwhile. */
 MUST_USE int group_list_read(struct group_list *out, struct client *client, struct arena *arena,
 			     struct err *err);
-/* Apache's broker reports itself as a leader before it has opened its logs, which can take seconds,
- * and meanwhile lists no groups, without an error. Waits until the `partition_count` partitions of
- * the offsets topic list their offsets. */
-MUST_USE int group_list_await_logs(struct client *client, size_t partition_count,
-				   struct arena *arena, struct err *err);
+
+struct listing_check {
+	/* Groups that existed earlier, in any order. One stays unlisted only if its coordinator has
+	 * responded. */
+	const struct transfer_group *known;
+	size_t known_count;
+
+	/* results */
+	size_t partition_count; /* of GROUP_OFFSETS_TOPIC; 0: it is missing or hidden */
+	bool is_unchecked;      /* ACLs leave no way to tell whether a coordinator is missing */
+};
+
+/* Waits for all coordinators, and adds the groups that the result of admin_groups_list() lacks.
+ * Denied requests are no error. After an error, `listing` has the groups that it had. */
+MUST_USE int group_listing_complete(struct group_listing *listing, struct listing_check *check,
+				    struct client *client, struct arena *arena, struct err *err);
+
 /* For reading a group's offsets. */
 static inline struct group_view group_view_of(struct str name, bool is_share)
 {

@@ -132,7 +132,8 @@ class Groups(unittest.TestCase):
         self.assertEqual(self.cluster.near(reset).stderr, "")
         self.cluster[3].stop()
         self.cluster.near("wait --ready")
-        self.assertIn("groups may be missing", self.cluster.near(reset, status=PARTIAL).stderr)
+        self.assertIn("groups may be missing",
+                      self.cluster.near(f"{reset} --timeout 3s", status=PARTIAL).stderr)
 
 
 if __name__ == "__main__":

@@ -36,10 +36,6 @@ struct group_listing group_listing_of(struct call *const *calls, size_t count, s
 #define GROUP_OFFSETS_TOPIC "__consumer_offsets"
 /* The number of such partitions. The caller must have wanted the topic before the listing. */
 int32_t admin_groups_offline_count(const struct client *c);
-/* Detects one without Describe on that topic, by looking up the coordinators of variants of a
- * listed group's name, which its prefixed or wildcard ACL allows. 0 if all have one; E_KAFKA if
- * they are denied; E_TIMEOUT. */
-MUST_USE int admin_groups_check_coordinators(struct client *c, struct str listed, struct err *err);
 
 /* ---- Reading ------------------------------------------------------------------------------ */
 

@@ -1,13 +1,6 @@
 #include "client/admin/admin.h"
 #include "client/admin/admin_group.h"
 #include "client/admin/identity.h"
-#include "client/denials.h"
-
-/* Names that differ only in such a last character have consecutive hashes, so they reach every
- * partition of an offsets topic that has at most 75. The default is 50. */
-#define PROBE_FIRST '0'
-#define PROBE_LAST 'z'
-#define PROBE_COUNT (PROBE_LAST - PROBE_FIRST + 1)
 
 struct call admin_groups_list_call(int32_t node_id)
 {
@@ -145,37 +138,4 @@ int32_t admin_groups_offline_count(const struct client *c)
 	for (int32_t i = 0; i < t->partition_count; i++)
 		count += t->partitions[i].leader < 0;
 	return count;
-}
-
-int admin_groups_check_coordinators(struct client *c, struct str listed, struct err *err)
-{
-	const struct group_query locate_only = {.no_retry = true};
-	struct arena arena;
-
-	arena_init(&arena);
-
-	struct group_view *views = arena_array(&arena, PROBE_COUNT, sizeof(*views));
-
-	for (int i = 0; i < PROBE_COUNT; i++)
-		views[i].id = str_of(
-			arena_printf(&arena, "%.*s-kavka-probe-%c", STR(listed), PROBE_FIRST + i));
-
-	denials_begin_probe();
-	int rc = admin_groups_read(c, &locate_only, views, PROBE_COUNT, &arena, err);
-	denials_end_probe();
-
-	for (int i = 0; rc == 0 && i < PROBE_COUNT; i++) {
-		const struct err *why = views[i].error;
-
-		if (!why)
-			continue;
-		if (why->kafka_error && kafka_error_is_retriable(why->kafka_error)) {
-			rc = err_set(err, E_TIMEOUT, "a group coordinator is unavailable");
-		} else {
-			*err = *why;
-			rc = why->code;
-		}
-	}
-	arena_fini(&arena);
-	return rc;
 }
