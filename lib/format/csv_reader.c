@@ -1,8 +1,8 @@
 #include "format/csv_reader.h"
 
 #include "base/affix.h"
+#include "base/byte_block.h"
 #include "base/mem.h"
-#include "json/block.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -226,10 +226,10 @@ static size_t csv_plain_len(struct str text, char stop)
 {
 	size_t len = 0;
 
-	for (; text.len - len >= JSON_BLOCK_BYTES; len += JSON_BLOCK_BYTES) {
-		const json_block b = json_block_load(text.data + len);
+	for (; text.len - len >= BYTE_BLOCK_LEN; len += BYTE_BLOCK_LEN) {
+		const byte_block b = byte_block_load(text.data + len);
 		const unsigned ends =
-			json_block_mask((b == (int8_t)stop) | (b == '\n') | (b == '\r'));
+			byte_block_mask((b == (int8_t)stop) | (b == '\n') | (b == '\r'));
 
 		if (ends)
 			return len + (size_t)__builtin_ctz(ends);

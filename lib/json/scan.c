@@ -1,8 +1,8 @@
 #include "json/scan_int.h"
 
+#include "base/byte_block.h"
 #include "base/hex.h"
 #include "base/utf8.h"
-#include "json/block.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -147,9 +147,9 @@ static int scan_escape(struct json_scan *s, struct err *err)
 /* The first quote, backslash or control character from `p` on, or `end`. */
 static inline const char *string_find_special(const char *p, const char *end)
 {
-	for (; end - p >= JSON_BLOCK_BYTES; p += JSON_BLOCK_BYTES) {
-		json_block b = json_block_load(p);
-		unsigned special = json_block_mask(((b & ~0x1f) == 0) | (b == '"') | (b == '\\'));
+	for (; end - p >= BYTE_BLOCK_LEN; p += BYTE_BLOCK_LEN) {
+		byte_block b = byte_block_load(p);
+		unsigned special = byte_block_mask(((b & ~0x1f) == 0) | (b == '"') | (b == '\\'));
 
 		if (special)
 			return p + __builtin_ctz(special);

@@ -1,7 +1,7 @@
 #include "json/write.h"
 
+#include "base/byte_block.h"
 #include "base/utf8.h"
-#include "json/block.h"
 #include "json/scan_int.h"
 
 #include <string.h>
@@ -42,15 +42,15 @@ static const uint8_t ascii_widths[256] = {
 	[' ' ... '!'] = 1, ['"'] = 2, ['#' ... '['] = 1, ['\\'] = 2, [']' ... '~'] = 1};
 
 /* Control characters, DEL and non-ASCII bytes. */
-static inline unsigned find_unprintable(json_block b)
+static inline unsigned find_unprintable(byte_block b)
 {
-	return json_block_mask((b < ' ') | (b == DELETE));
+	return byte_block_mask((b < ' ') | (b == DELETE));
 }
 
 /* The printable characters that get a backslash. */
-static inline unsigned find_quoted(json_block b)
+static inline unsigned find_quoted(byte_block b)
 {
-	return json_block_mask((b == '"') | (b == '\\'));
+	return byte_block_mask((b == '"') | (b == '\\'));
 }
 
 /* The number of leading bytes that are printable ASCII, and neither a quote nor a backslash. */
@@ -58,8 +58,8 @@ static inline size_t ascii_len(const uint8_t *p, size_t len)
 {
 	size_t i = 0;
 
-	for (; len - i >= JSON_BLOCK_BYTES; i += JSON_BLOCK_BYTES) {
-		json_block b = json_block_load(p + i);
+	for (; len - i >= BYTE_BLOCK_LEN; i += BYTE_BLOCK_LEN) {
+		byte_block b = byte_block_load(p + i);
 		unsigned special = find_unprintable(b) | find_quoted(b);
 
 		if (special)
@@ -170,23 +170,23 @@ size_t json_escape(struct str *text, enum json_dialect dialect, char to[JSON_ESC
  * Returns how many it has consumed. It reads a block at each of them, and may write three. */
 static inline size_t escape_block(char **to, const char *from, size_t len)
 {
-	json_block b = json_block_load(from);
+	byte_block b = byte_block_load(from);
 	unsigned quoted = find_quoted(b);
 	char *shifted = *to;
 
 	/* As a branch, so that the next block's address need not wait for this one's contents. */
-	if (__builtin_expect(find_unprintable(b) != 0 || len < JSON_BLOCK_BYTES, 0)) {
+	if (__builtin_expect(find_unprintable(b) != 0 || len < BYTE_BLOCK_LEN, 0)) {
 		len = (size_t)__builtin_ctz(find_unprintable(b) | 1U << len);
 		quoted &= (1U << len) - 1;
 	}
 	/* A text that is itself JSON has many quotes. Each moves the rest of the block by one. */
-	memcpy(shifted, from, JSON_BLOCK_BYTES);
+	memcpy(shifted, from, BYTE_BLOCK_LEN);
 	for (; quoted; quoted &= quoted - 1) {
 		size_t i = (size_t)__builtin_ctz(quoted);
 
 		shifted[i] = '\\';
 		shifted++;
-		memcpy(shifted + i, from + i, JSON_BLOCK_BYTES);
+		memcpy(shifted + i, from + i, BYTE_BLOCK_LEN);
 	}
 	*to = shifted + len;
 	return len;
@@ -217,7 +217,7 @@ static inline size_t escape_bytes(char **to, const char *from, size_t len)
 static size_t escape_unprintable(struct str *text, enum json_dialect dialect, char *to)
 {
 	size_t len = non_ascii_len((const uint8_t *)text->data,
-				   MIN(text->len, (size_t)JSON_BLOCK_BYTES), dialect);
+				   MIN(text->len, (size_t)BYTE_BLOCK_LEN), dialect);
 
 	if (len == 0)
 		return json_escape(text, dialect, to);
@@ -231,13 +231,13 @@ size_t json_escape_text(struct str *text, enum json_dialect dialect, char *to, s
 	const char *from = text->data, *start = to, *last = to + room_len - JSON_ESCAPE_ROOM_MIN;
 	size_t left = text->len;
 
-	_Static_assert(JSON_ESCAPE_ROOM_MIN >= 3 * JSON_BLOCK_BYTES, "room for escape_block()");
+	_Static_assert(JSON_ESCAPE_ROOM_MIN >= 3 * BYTE_BLOCK_LEN, "room for escape_block()");
 	while (left > 0 && to <= last) {
 		size_t len;
 
-		if (left >= JSON_BLOCK_BYTES)
+		if (left >= BYTE_BLOCK_LEN)
 			len = escape_block(&to, from,
-					   MIN(left - JSON_BLOCK_BYTES, JSON_BLOCK_BYTES - 1) + 1);
+					   MIN(left - BYTE_BLOCK_LEN, BYTE_BLOCK_LEN - 1) + 1);
 		else
 			len = escape_bytes(&to, from, left);
 		if (len == 0) {
@@ -287,10 +287,10 @@ void json_write_latin1(struct out *out, uint8_t c)
 /* From the opening quote of a valid string to after its closing quote. */
 static inline const char *string_end(const char *p, const char *end)
 {
-	for (p++; end - p >= JSON_BLOCK_BYTES;) {
-		const unsigned quoted = find_quoted(json_block_load(p));
+	for (p++; end - p >= BYTE_BLOCK_LEN;) {
+		const unsigned quoted = find_quoted(byte_block_load(p));
 
-		p += quoted ? __builtin_ctz(quoted) : JSON_BLOCK_BYTES;
+		p += quoted ? __builtin_ctz(quoted) : BYTE_BLOCK_LEN;
 		if (quoted && *p == '"')
 			return p + 1;
 		p += quoted ? 2 : 0;

@@ -1,7 +1,7 @@
 #include "output/escape.h"
 
+#include "base/byte_block.h"
 #include "base/utf8.h"
-#include "json/block.h"
 
 #include <string.h>
 
@@ -16,11 +16,11 @@ static size_t escape_safe_len(struct str text)
 	while (i < text.len) {
 		size_t len = 1;
 
-		if (text.len - i >= JSON_BLOCK_BYTES) {
-			const json_block b = json_block_load(p + i);
-			const unsigned unprintable = json_block_mask((b < 0x20) | (b == 0x7f));
+		if (text.len - i >= BYTE_BLOCK_LEN) {
+			const byte_block b = byte_block_load(p + i);
+			const unsigned unprintable = byte_block_mask((b < 0x20) | (b == 0x7f));
 
-			i += unprintable ? (size_t)__builtin_ctz(unprintable) : JSON_BLOCK_BYTES;
+			i += unprintable ? (size_t)__builtin_ctz(unprintable) : BYTE_BLOCK_LEN;
 			if (!unprintable)
 				continue;
 		}
@@ -150,10 +150,10 @@ bool escape_has_any(struct str text, const char bytes[4])
 {
 	size_t i = 0;
 
-	for (; text.len - i >= JSON_BLOCK_BYTES; i += JSON_BLOCK_BYTES) {
-		const json_block b = json_block_load(text.data + i);
+	for (; text.len - i >= BYTE_BLOCK_LEN; i += BYTE_BLOCK_LEN) {
+		const byte_block b = byte_block_load(text.data + i);
 
-		if (json_block_mask((b == (int8_t)bytes[0]) | (b == (int8_t)bytes[1]) |
+		if (byte_block_mask((b == (int8_t)bytes[0]) | (b == (int8_t)bytes[1]) |
 				    (b == (int8_t)bytes[2]) | (b == (int8_t)bytes[3])))
 			return true;
 	}

@@ -1,6 +1,8 @@
-/* Broken if this fails: reading of properties files, ids as text, near misses, error lines. */
+/* Broken if this fails: reading of properties files, ids as text, near misses, error lines, the
+ * search of text in blocks. */
 #include "unit/support.h"
 
+#include "base/byte_block.h"
 #include "base/err.h"
 #include "base/near.h"
 #include "base/props.h"
@@ -164,6 +166,18 @@ static void error_lines_are_built_from_inside(void **state)
 	assert_string_equal(err_text(-ENOENT), "No such file or directory");
 }
 
+static void the_portable_mask_has_a_bit_for_each_byte(void **state)
+{
+	(void)state;
+	for (unsigned mask = 0; mask <= UINT16_MAX; mask++) {
+		byte_block matches = {0};
+
+		for (int i = 0; i < BYTE_BLOCK_LEN; i++)
+			matches[i] = mask >> i & 1 ? -1 : 0;
+		assert_int_equal(byte_block_mask_portable(matches), mask);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -174,6 +188,7 @@ int main(void)
 		cmocka_unit_test(uuid_text_is_kafkas),
 		cmocka_unit_test(near_miss_is_offered),
 		cmocka_unit_test(error_lines_are_built_from_inside),
+		cmocka_unit_test(the_portable_mask_has_a_bit_for_each_byte),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

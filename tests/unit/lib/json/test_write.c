@@ -1,9 +1,9 @@
 /* If this fails, JSON output differs from Jackson's, or from what scripts have seen so far. */
 #include "unit/support.h"
 
+#include "base/byte_block.h"
 #include "base/mem.h"
 #include "base/rng.h"
-#include "json/block.h"
 #include "json/write.h"
 
 #include <stdio.h>
@@ -90,18 +90,6 @@ static void escaping_in_steps_gives_the_same_text(void **state)
 	free(room);
 }
 
-static void the_portable_mask_has_a_bit_for_each_byte(void **state)
-{
-	(void)state;
-	for (unsigned mask = 0; mask <= UINT16_MAX; mask++) {
-		json_block matches = {0};
-
-		for (int i = 0; i < JSON_BLOCK_BYTES; i++)
-			matches[i] = mask >> i & 1 ? -1 : 0;
-		assert_int_equal(json_block_mask_portable(matches), mask);
-	}
-}
-
 static void latin1_becomes_utf8(void **state)
 {
 	static const uint8_t bytes[] = {0, 'a', '"', 0x7f, 0xff};
@@ -131,7 +119,7 @@ static void reformatting_changes_only_white_space(void **state)
 static void a_string_ends_at_its_quote_at_any_position_in_a_block(void **state)
 {
 	(void)state;
-	for (int len = 0; len < 3 * JSON_BLOCK_BYTES; len++) {
+	for (int len = 0; len < 3 * BYTE_BLOCK_LEN; len++) {
 		char text[256], expected[256];
 
 		snprintf(text, sizeof(text), "[\"%*s\\\" %*s\\\\\" , 1234567890123456 ]", len, "",
@@ -161,7 +149,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_dialect_has_its_escapes),
 		cmocka_unit_test(escaping_in_steps_gives_the_same_text),
-		cmocka_unit_test(the_portable_mask_has_a_bit_for_each_byte),
 		cmocka_unit_test(latin1_becomes_utf8),
 		cmocka_unit_test(reformatting_changes_only_white_space),
 		cmocka_unit_test(a_string_ends_at_its_quote_at_any_position_in_a_block),

@@ -1,10 +1,10 @@
-/* Tests 16 bytes at once, for the scanner and the writer. Operators apply to each byte, by the
- * vector extension of gcc and clang, which compiles to SSE2, NEON or plain integer code:
+/* Tests 16 bytes of text at once. Operators apply to each byte, by the vector extension of gcc and
+ * clang, which compiles to SSE2, NEON or plain integer code:
  *
- *	json_block b = json_block_load(p);
- *	unsigned quotes = json_block_mask(b == '"');	// bit i stands for p[i] */
-#ifndef KAVKA_JSON_BLOCK_H
-#define KAVKA_JSON_BLOCK_H
+ *	byte_block b = byte_block_load(p);
+ *	unsigned quotes = byte_block_mask(b == '"');	// bit i stands for p[i] */
+#ifndef KAVKA_BASE_BYTE_BLOCK_H
+#define KAVKA_BASE_BYTE_BLOCK_H
 
 #include "base/os/libc.h"
 
@@ -15,14 +15,14 @@
 #include <emmintrin.h>
 #endif
 
-#define JSON_BLOCK_BYTES 16
+#define BYTE_BLOCK_LEN 16
 
 /* Signed, so bytes that are not ASCII are below 0. A comparison gives -1 or 0 in each byte. */
-typedef int8_t json_block __attribute__((vector_size(JSON_BLOCK_BYTES)));
+typedef int8_t byte_block __attribute__((vector_size(BYTE_BLOCK_LEN)));
 
-static inline json_block json_block_load(const void *p)
+static inline byte_block byte_block_load(const void *p)
 {
-	json_block block;
+	byte_block block;
 
 	memcpy(&block, p, sizeof(block));
 	return block;
@@ -30,7 +30,7 @@ static inline json_block json_block_load(const void *p)
 
 /* For processors without a movemask instruction. Each byte keeps a different bit, and the
  * multiplication sums the bytes of a half into its highest byte. */
-static inline unsigned json_block_mask_portable(json_block matches)
+static inline unsigned byte_block_mask_portable(byte_block matches)
 {
 	uint64_t halves[2];
 
@@ -41,12 +41,12 @@ static inline unsigned json_block_mask_portable(json_block matches)
 }
 
 /* One bit for each byte of the result of a comparison. */
-static inline unsigned json_block_mask(json_block matches)
+static inline unsigned byte_block_mask(byte_block matches)
 {
 #ifdef __SSE2__
 	return (unsigned)_mm_movemask_epi8((__m128i)matches);
 #else
-	return json_block_mask_portable(matches);
+	return byte_block_mask_portable(matches);
 #endif
 }
 
