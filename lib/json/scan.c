@@ -9,6 +9,11 @@
 
 #define UNIT_ESCAPE_LEN 6 /* \uXXXX */
 
+/* By the character after a backslash. 0 for 'u', and for those that make no escape. */
+static const char unescaped[UINT8_MAX + 1] = {
+	['"'] = '"',  ['\\'] = '\\', ['/'] = '/',  ['b'] = '\b',
+	['f'] = '\f', ['n'] = '\n',  ['r'] = '\r', ['t'] = '\t'};
+
 struct json_scan json_scan_of(struct str text)
 {
 	return (struct json_scan){
@@ -133,7 +138,7 @@ char json_peek(struct json_scan *s)
 /* After the backslash. */
 static int scan_escape(struct json_scan *s, struct err *err)
 {
-	if (s->pos == s->end || !*s->pos || !strchr("\"\\/bfnrtu", *s->pos))
+	if (s->pos == s->end || (!unescaped[(uint8_t)*s->pos] && *s->pos != 'u'))
 		return json_scan_fail(s, "unknown escape sequence", err);
 	if (*s->pos++ != 'u')
 		return 0;
@@ -429,20 +434,35 @@ static size_t code_point_put(char *to, uint32_t code)
 	return len;
 }
 
+/* Returns the length, but may store up to `end`. In JSON within a string, escapes are too close
+ * for memchr() and memcpy(). */
+static size_t copy_until_escape(char *to, const char *from, const char *end)
+{
+	const size_t len_max = (size_t)(end - from);
+	size_t len = 0;
+
+	for (; len_max - len >= BYTE_BLOCK_LEN; len += BYTE_BLOCK_LEN) {
+		const byte_block b = byte_block_load(from + len);
+		const unsigned escapes = byte_block_mask(b == '\\');
+
+		memcpy(to + len, &b, sizeof(b));
+		if (escapes)
+			return len + (size_t)__builtin_ctz(escapes);
+	}
+	for (; len < len_max && from[len] != '\\'; len++)
+		to[len] = from[len];
+	return len;
+}
+
 struct json_decoded json_decode_string(char *to, struct str raw)
 {
-	static const char unescaped[128] = {
-		['"'] = '"',  ['\\'] = '\\', ['/'] = '/',  ['b'] = '\b',
-		['f'] = '\f', ['n'] = '\n',  ['r'] = '\r', ['t'] = '\t'};
 	const char *pos = raw.data, *end = raw.data + raw.len;
 	struct json_decoded decoded = {0};
 
 	while (pos < end) {
 		if (*pos != '\\') {
-			const char *escape = memchr(pos, '\\', (size_t)(end - pos));
-			size_t len = (size_t)((escape ? escape : end) - pos);
+			const size_t len = copy_until_escape(to + decoded.len, pos, end);
 
-			memcpy(to + decoded.len, pos, len);
 			decoded.len += len;
 			pos += len;
 		} else if (pos[1] == 'u') {

@@ -101,7 +101,7 @@ struct json_decoded {
 	bool has_escaped_alnum; /* an ASCII letter or digit was written as \u00XX */
 };
 
-/* Stores the value of a scanned string at `to`, which has room for raw.len bytes. */
+/* Stores the value of a scanned string at `to`, and may overwrite raw.len bytes there. */
 struct json_decoded json_decode_string(char *to, struct str raw);
 /* Appends the value of a scanned string. E_MALFORMED: it has an unpaired surrogate. */
 MUST_USE int json_unescape(struct out *out, struct str raw, struct err *err);

@@ -1,6 +1,7 @@
 /* If this fails, valid JSON is refused or misread, or invalid JSON is accepted. */
 #include "unit/support.h"
 
+#include "base/byte_block.h"
 #include "base/mem.h"
 #include "json/load.h"
 #include "json/tree.h"
@@ -167,8 +168,8 @@ static void unpaired_surrogates_are_reported(void **state)
 		struct json_decoded decoded = json_decode_string(value, str_of(cases[i].raw));
 		struct out out;
 
-		assert_string_equal(value, cases[i].value);
-		assert_int_equal(decoded.len, strlen(value));
+		assert_int_equal(decoded.len, strlen(cases[i].value));
+		assert_memory_equal(value, cases[i].value, decoded.len);
 		assert_int_equal(decoded.has_unpaired_surrogate, cases[i].is_unpaired);
 		out_init(&out, sizeof(value));
 		assert_int_equal(json_unescape(&out, str_of(cases[i].raw), NULL) < 0,
@@ -183,6 +184,40 @@ static const struct json_node *tree_of(struct arena *arena, const char *text,
 	const struct json_node *root;
 
 	return json_tree_parse(arena, str_of(text), syntax, &root, NULL) == 0 ? root : NULL;
+}
+
+static void an_escape_is_decoded_at_any_position(void **state)
+{
+	(void)state;
+	for (size_t len = 2; len < 3 * BYTE_BLOCK_LEN; len++) {
+		for (size_t at = 0; at + 2 <= len; at++) {
+			char *raw = xmalloc(len), *value = xmalloc(len);
+
+			for (size_t i = 0; i < len; i++)
+				raw[i] = (char)('a' + i % 26);
+			raw[at] = '\\';
+			raw[at + 1] = 'n';
+			assert_int_equal(json_decode_string(value, (struct str){raw, len}).len,
+					 len - 1);
+			assert_memory_equal(value, raw, at);
+			assert_int_equal(value[at], '\n');
+			assert_memory_equal(value + at + 1, raw + at + 2, len - at - 2);
+			free(raw);
+			free(value);
+		}
+	}
+}
+
+static void only_the_short_escapes_of_json_are_accepted(void **state)
+{
+	(void)state;
+	for (int c = 0; c <= UINT8_MAX; c++) {
+		const char text[] = {'"', '\\', (char)c, '"'};
+		struct json_scan s = json_scan_of((struct str){text, sizeof(text)});
+		struct json_value value;
+
+		assert_int_equal(json_value(&s, &value, NULL) == 0, c && strchr("\"\\/bfnrt", c));
+	}
 }
 
 static void a_tree_keeps_digits_and_repeated_keys(void **state)
@@ -227,6 +262,8 @@ int main(void)
 		cmocka_unit_test(nesting_is_limited),
 		cmocka_unit_test(integers_are_exact),
 		cmocka_unit_test(unpaired_surrogates_are_reported),
+		cmocka_unit_test(an_escape_is_decoded_at_any_position),
+		cmocka_unit_test(only_the_short_escapes_of_json_are_accepted),
 		cmocka_unit_test(a_tree_keeps_digits_and_repeated_keys),
 		cmocka_unit_test(each_syntax_has_only_its_extension),
 	};
