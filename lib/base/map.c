@@ -68,18 +68,19 @@ static struct map_node **map_bucket(const struct map *m, uint32_t hash)
 	return &m->buckets[hash & (m->bucket_count - 1)];
 }
 
-struct map_node *map_get(const struct map *m, const void *key, size_t key_len)
+static struct map_node *map_find(const struct map *m, uint32_t hash, const void *key,
+				 size_t key_len)
 {
-	uint32_t hash;
-
-	if (!m->count)
-		return NULL;
-	hash = (uint32_t)hash_bytes(key, key_len);
 	for (struct map_node *n = *map_bucket(m, hash); n; n = n->next)
 		if (n->hash == hash && n->key_len == key_len &&
 		    (key_len == 0 || memcmp(n->key, key, key_len) == 0))
 			return n;
 	return NULL;
+}
+
+struct map_node *map_get(const struct map *m, const void *key, size_t key_len)
+{
+	return m->count ? map_find(m, (uint32_t)hash_bytes(key, key_len), key, key_len) : NULL;
 }
 
 static void map_resize(struct map *m, size_t bucket_count)
@@ -106,12 +107,12 @@ void map_put(struct map *m, struct map_node *node, const void *key, size_t key_l
 	struct map_node **bucket;
 
 	assert(key_len <= UINT32_MAX);
-	assert(!map_get(m, key, key_len));
 	if (m->count >= m->bucket_count)
 		map_resize(m, MAX(m->bucket_count * 2, (size_t)MAP_BUCKETS_MIN));
 	node->key = key;
 	node->key_len = (uint32_t)key_len;
 	node->hash = (uint32_t)hash_bytes(key, key_len);
+	assert(!map_find(m, node->hash, key, key_len));
 	bucket = map_bucket(m, node->hash);
 	node->next = *bucket;
 	*bucket = node;
