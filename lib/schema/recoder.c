@@ -9,7 +9,6 @@
 #include "schema/serde_int.h"
 #include "wire/batch.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define SUBJECT_LEN_MAX 300 /* a topic's name and a suffix */
@@ -236,20 +235,23 @@ static struct slice original_bytes(const struct recoding *what)
 	return what->part == SERDE_KEY ? what->original->key : what->original->value;
 }
 
-static void subject_format(char subject[SUBJECT_LEN_MAX], struct str topic, enum serde_part part)
+/* Returns the length. It runs for each record, where snprintf() would be noticed. */
+static size_t subject_format(char subject[SUBJECT_LEN_MAX], struct str topic, enum serde_part part)
 {
-	snprintf(subject, SUBJECT_LEN_MAX, "%.*s-%s", STR(topic),
-		 part == SERDE_KEY ? "key" : "value");
+	const struct str suffix = part == SERDE_KEY ? STR_LIT("-key") : STR_LIT("-value");
+	const size_t len = MIN(topic.len, SUBJECT_LEN_MAX - suffix.len - 1);
+
+	memcpy(subject, topic.data, len);
+	memcpy(subject + len, suffix.data, suffix.len + 1);
+	return len + suffix.len;
 }
 
 static struct route *route_of(struct recoder *r, const struct recoding *what,
 			      const struct schema *source)
 {
 	struct route_key key = {.source = source};
-
-	subject_format(key.subject, what->to, what->part);
-
-	const size_t len = offsetof(struct route_key, subject) + strlen(key.subject);
+	const size_t len = offsetof(struct route_key, subject) +
+			   subject_format(key.subject, what->to, what->part);
 	struct map_node *node = map_get(&r->routes, &key, len);
 
 	if (node)
