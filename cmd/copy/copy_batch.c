@@ -116,10 +116,11 @@ static int copy_drop(struct copying *c, const struct copy_part *part, const stru
 /* Waits until options.rate allows the next record. 1: the session is to end first. */
 static int copy_await_rate(struct copying *c)
 {
-	int64_t now_ns = clock_mono_us() * 1000;
-
 	if (c->options.rate == 0 || c->options.is_dry)
 		return 0;
+
+	const int64_t now_ns = clock_mono_us() * 1000;
+
 	c->due_ns = MAX(c->due_ns, now_ns - RATE_BURST_NS);
 	if (c->due_ns - now_ns >= NS_PER_MS)
 		client_sleep(c->source.client, (c->due_ns - now_ns) / NS_PER_MS);

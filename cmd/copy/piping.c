@@ -11,11 +11,9 @@
 #include "cmd/copy/copy_int.h"
 
 #include "base/affix.h"
-#include "base/mem.h"
 #include "base/os/fd.h"
 #include "base/subprocess.h"
 #include "format/line_reader.h"
-#include "json/scan.h"
 #include "output/print.h"
 #include "schema/record_id.h"
 #include "schema/schemas.h"
@@ -37,6 +35,7 @@
 #define INPUT_BYTES_MAX ((size_t)16 << 20)
 #define OUTPUT_FACTOR_MAX 8
 #define OUTPUT_EXTRA_BYTES ((size_t)64 << 20)
+#define OUTPUT_READ_BYTES (64 << 10)
 
 struct pipe_run {
 	struct client *client;
@@ -49,7 +48,6 @@ struct pipe_run {
 	int read_fd, write_fd; /* of the input pipe; while `read_fd` is open there is no SIGPIPE */
 	struct str unwritten;  /* of the input */
 	struct out output;
-	char chunk[64 * 1024];
 	unsigned open_count; /* handles that libuv still has */
 	int status, signal;
 	bool has_read_all;
@@ -342,15 +340,15 @@ static void output_room(uv_handle_t *handle, size_t wanted UNUSED, uv_buf_t *buf
 {
 	struct pipe_run *p = handle->data;
 
-	*buf = uv_buf_init(p->chunk, sizeof(p->chunk));
+	*buf = uv_buf_init((char *)out_reserve(&p->output, OUTPUT_READ_BYTES), OUTPUT_READ_BYTES);
 }
 
-static void output_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
+static void output_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf UNUSED)
 {
 	struct pipe_run *p = stream->data;
 
 	if (len > 0)
-		out_bytes(&p->output, buf->base, (size_t)len);
+		p->output.len += (size_t)len;
 	if (p->output.failed)
 		command_abandon(p);
 	else if (len < 0)
@@ -423,22 +421,6 @@ static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 
 /* ---- The command's output -------------------------------------------------------------------- */
 
-/* False unless the line, an object in valid JSON, has an integer by that name. */
-static bool line_offset(struct str line, int64_t *offset)
-{
-	struct json_scan scan = json_scan_of(line);
-	struct json_value value;
-	struct str name;
-	int rc = json_open(&scan, '{', NULL);
-
-	while (rc == 0 && json_member(&scan, &name, &rc, NULL)) {
-		rc = json_value(&scan, &value, NULL);
-		if (rc == 0 && str_is(name, "offset"))
-			return json_int(&value, offset);
-	}
-	return false;
-}
-
 static void piping_index_records(struct pipe_input *input)
 {
 	for (struct piped_record *r = input->first_record; r; r = r->next) {
@@ -452,14 +434,14 @@ static void piping_index_records(struct pipe_input *input)
 }
 
 /* The input record whose partition and offset a line of JSON has; NULL: none. */
-static const struct piped_record *line_trace(struct pipe_input *input, struct str line,
-					     int32_t partition)
+static const struct piped_record *line_trace(struct pipe_input *input, int32_t partition,
+					     int64_t offset)
 {
 	const struct piped_record *found =
 		input->traced ? input->traced->next : input->first_record;
-	int64_t place[2] = {partition};
+	const int64_t place[2] = {partition, offset};
 
-	if (!input->first_record || !line_offset(line, &place[1]))
+	if (!input->first_record || offset < 0)
 		return NULL;
 	/* Most commands print one line for each, in order. */
 	if (input->mixes_topics || !found || memcmp(found->place, place, sizeof(place)) != 0) {
@@ -609,7 +591,7 @@ static int send_line(struct copying *c, struct copy_target *to, struct str line,
 		return err_add(err, rc, "--pipe: a line of its output");
 	c->input.printed_count++;
 	if (c->options.is_pipe_json)
-		source = line_trace(&c->input, line, record.partition);
+		source = line_trace(&c->input, record.partition, c->json.offset);
 
 	const struct piped_record *model = source ? source : c->input.last_valued;
 
@@ -699,34 +681,33 @@ static int send_lines(struct copying *c, const struct out *output, struct err *e
 
 int piping_run(struct copying *c, struct err *err)
 {
-	struct pipe_run *p;
+	const size_t output_bytes_max = OUTPUT_FACTOR_MAX * c->input.text.len + OUTPUT_EXTRA_BYTES;
+	struct pipe_run p = {0};
 	int rc;
 
 	if (c->input.text.len == 0)
 		return c->input.first_key ? send_deletes(c, c->dirty[0]->topic->target, err) : 0;
-	p = xcalloc(1, sizeof(*p));
-	out_init(&p->output, OUTPUT_FACTOR_MAX * c->input.text.len + OUTPUT_EXTRA_BYTES);
-	rc = command_run(c, p, err);
-	if (rc == 0 && p->output.failed)
+	out_init(&p.output, output_bytes_max + OUTPUT_READ_BYTES);
+	rc = command_run(c, &p, err);
+	if (rc == 0 && p.output.failed)
 		rc = err_set(
 			err, E_INVALID,
 			"--pipe: the command has printed more than %zu MiB for one transaction "
 			"(--transaction-records limits its input)",
-			p->output.max >> 20);
-	else if (rc == 0 && p->signal)
+			output_bytes_max >> 20);
+	else if (rc == 0 && p.signal)
 		rc = err_set(err, E_INVALID, "--pipe: the command was killed by signal %d",
-			     p->signal);
-	else if (rc == 0 && p->status != 0)
+			     p.signal);
+	else if (rc == 0 && p.status != 0)
 		rc = err_set(err, E_INVALID, "--pipe: the command failed with exit status %d",
-			     p->status);
-	else if (rc == 0 && !p->has_read_all)
+			     p.status);
+	else if (rc == 0 && !p.has_read_all)
 		rc = err_set(err, E_INVALID,
 			     "--pipe: the command exited without reading all of its input "
 			     "(--max-messages limits the number of records)");
 	if (rc == 0)
-		rc = send_lines(c, &p->output, err);
+		rc = send_lines(c, &p.output, err);
 	piping_reset(&c->input);
-	out_fini(&p->output);
-	free(p);
+	out_fini(&p.output);
 	return rc;
 }

@@ -218,6 +218,7 @@ enum part_field {
 
 enum field {
 	FIELD_HEADERS,
+	FIELD_OFFSET,
 	FIELD_PARTITION,
 	FIELD_TIMESTAMP,
 	FIELD_TOPIC,
@@ -233,7 +234,7 @@ static const struct {
 } field_names[] = {
 	{"topic", FIELD_TOPIC},
 	{"partition", FIELD_PARTITION},
-	{"offset", FIELD_PASSED},
+	{"offset", FIELD_OFFSET},
 	{"timestamp", FIELD_TIMESTAMP},
 	{"timestampType", FIELD_PASSED},
 	{"headers", FIELD_HEADERS},
@@ -363,7 +364,7 @@ static int json_part(struct json_reader *r, enum serde_part part,
 	return 0;
 }
 
-/* The fields as they stand in the line; twice the same is an error. */
+/* The fields as they stand in the line; twice the same is an error if it would be stored. */
 static int json_fields(struct json_scan *s, struct json_value fields[FIELD_COUNT], unsigned *given,
 		       struct err *err)
 {
@@ -381,10 +382,11 @@ static int json_fields(struct json_scan *s, struct json_value fields[FIELD_COUNT
 			rc = field_find(name, &field, err);
 		if (rc < 0 || field == FIELD_PASSED)
 			continue;
-		if (*given & 1u << field)
+		if (!(*given & 1u << field))
+			fields[field] = v;
+		else if (field != FIELD_OFFSET)
 			return err_set(err, E_MALFORMED, "duplicate field \"%.*s\"", STR(name));
 		*given |= 1u << field;
-		fields[field] = v;
 	}
 	return rc < 0 ? rc : json_finish(s, err);
 }
@@ -422,6 +424,8 @@ int json_reader_parse(struct json_reader *r, struct str line, struct line_record
 		arena_reset(&r->scratch);
 	*out = (struct line_record){.partition = -1, .timestamp = -1};
 	rc = json_fields(&s, f, &given, err);
+	if (!json_int(&f[FIELD_OFFSET], &r->offset))
+		r->offset = -1;
 	if (rc < 0 && str_is(line, "{"))
 		rc = err_set(err, E_MALFORMED,
 			     "invalid JSON: each record must be on one line, as jq -c prints it");

@@ -28,6 +28,7 @@ struct json_reader {
 	struct out text;
 	struct record_header *headers;
 	size_t header_cap;
+	int64_t offset; /* of the record at hand; -1: its line has no such integer */
 	/* By enum serde_part */
 	enum json_reading readings[2];
 	struct serde_origin origins[2]; /* of the record at hand */

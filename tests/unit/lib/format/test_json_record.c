@@ -67,6 +67,26 @@ static const char *digits_record(const char *line)
 	return text;
 }
 
+static void test_json_offsets(void **state)
+{
+	static const struct {
+		const char *line;
+		int64_t offset;
+	} cases[] = {
+		{"{\"value\":1,\"offset\":9}", 9},
+		{"{\"value\":1}", -1},
+		{"{\"offset\":0,\"offset\":8,\"value\":1}", 0},
+		{"{\"offset\":\"9\",\"value\":1}", -1},
+		{"{\"offset\":99999999999999999999,\"value\":1}", -1},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		assert_string_equal(json_record(cases[i].line), "~|1||-1|-1|");
+		assert_int_equal(json.offset, cases[i].offset);
+	}
+}
+
 static void test_json_records(void **state)
 {
 	static const struct {
@@ -196,9 +216,8 @@ static void test_digits(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_json_records),
-		cmocka_unit_test(test_json_cut),
-		cmocka_unit_test(test_json_for_schemas),
+		cmocka_unit_test(test_json_offsets), cmocka_unit_test(test_json_records),
+		cmocka_unit_test(test_json_cut),     cmocka_unit_test(test_json_for_schemas),
 		cmocka_unit_test(test_digits),
 	};
 
