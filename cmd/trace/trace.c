@@ -25,6 +25,9 @@ static const struct opt trace_opts[] = {
 		 "ports. Port 0 picks free ports."},
 	{"advertise", OPT_STRING, AT(advertise), .arg = "host",
 	 .help = "The host advertised to clients; defaults to the host of --listen."},
+	{"allow-anonymous", OPT_FLAG, AT(allow_anonymous),
+	 .summary = "Let any client use your TLS certificate",
+	 .help = "Present the TLS client certificate on behalf of anyone who connects to the proxy."},
 	{"api", OPT_STRING, AT(apis), .arg = "names", .complete = COMPLETE_REQUEST,
 	 .summary = "Only these APIs, separated by commas",
 	 .help = "Show only these APIs, as a comma-separated list of names."},
@@ -55,7 +58,7 @@ static const struct example trace_examples[] = {
 
 static const struct opt_group trace_opt_groups[] = {
 	{"Filtering and detail", "api topic client errors slow full hex"},
-	{"Proxy address", "listen advertise"},
+	{"Proxy address", "listen advertise allow-anonymous"},
 	{0},
 };
 
@@ -137,6 +140,21 @@ static int parse_filters(struct trace *t, struct err *err)
 	return rc;
 }
 
+/* SASL passes through, but a client certificate is the proxy's own. Any user of the machine can
+ * reach a loopback port, and would act with it. */
+static int trace_tls(struct trace *t, struct err *err)
+{
+	int rc = client_tls_context(t->config, &t->tls, err);
+
+	if (rc < 0 || t->args->allow_anonymous || !tls_context_has_key(t->tls))
+		return rc;
+	return err_set(err, E_INVALID,
+		       "anyone who connects to %s would use your TLS client certificate: add "
+		       "--allow-anonymous to allow that, or remove the ssl.keystore configs if the "
+		       "cluster requires no certificate",
+		       t->args->listen);
+}
+
 /* The bootstrap servers, and TLS if the configs want it. */
 static int trace_config(struct trace *t, struct err *err)
 {
@@ -162,7 +180,7 @@ static int trace_config(struct trace *t, struct err *err)
 		return err_set(err, E_USAGE, "a bootstrap server is required");
 	protocol = client_config_str(t->config, CC_SECURITY_PROTOCOL);
 	if (strcasecmp(protocol, "SSL") == 0 || strcasecmp(protocol, "SASL_SSL") == 0)
-		return client_tls_context(t->config, &t->tls, err);
+		return trace_tls(t, err);
 	return 0;
 }
 

@@ -39,7 +39,7 @@ struct trace_args {
 	struct cluster_args cluster;
 	struct output_args output;
 	const char *listen, *advertise, *apis, *topics, *clients;
-	bool full, hex, errors;
+	bool full, hex, errors, allow_anonymous;
 	int64_t slow_ms;
 };
 

@@ -48,6 +48,8 @@ MUST_USE int tls_context_new(struct tls_context **out, const struct tls_options 
 			     struct err *err);
 struct tls_context *tls_context_ref(struct tls_context *ctx);
 void tls_context_unref(struct tls_context *ctx);
+/* Whether it has a certificate of its own to present. */
+bool tls_context_has_key(const struct tls_context *ctx);
 
 /* `server_name`: client only, what the certificate must be for, and SNI; NULL: not checked. */
 MUST_USE int tls_session_new(struct tls_session **out, struct tls_context *ctx, int fd,

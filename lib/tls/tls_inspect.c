@@ -104,11 +104,16 @@ static struct tls_cert cert_inspect(const X509 *cert, struct arena *arena)
 	};
 }
 
+bool tls_context_has_key(const struct tls_context *ctx)
+{
+	return ctx->keystore.key_count > 0;
+}
+
 bool tls_first_expiring(const struct tls_context *ctx, struct arena *arena, struct tls_cert *out)
 {
 	const struct tls_key_entry *key = ctx->keystore.keys;
 
-	if (ctx->keystore.key_count == 0)
+	if (!tls_context_has_key(ctx))
 		return false;
 	*out = cert_inspect(key->cert, arena);
 	for (int i = 0; i < sk_X509_num(key->chain); i++) {

@@ -160,7 +160,11 @@ usage_error_2()
 	expect 1
 }
 
-@test "trace: the cluster speaks TLS, the client does not; nobody there is told" {
+# tls_broker_start CONFIG...: sets `port`, and writes tls.properties for a client.
+tls_broker_start()
+{
+	local controller
+
 	read -r port controller <<<"$(free_ports 2)"
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out cert.pem \
 		-days 2 -subj /CN=localhost 2>/dev/null
@@ -169,7 +173,24 @@ usage_error_2()
 	"$support_dir/broker" start "$PWD/secret" "$port" " listeners=SSL://127.0.0.1:$port,CONTROLLER://127.0.0.1:$controller" \
 		"advertised.listeners=SSL://localhost:$port" "controller.quorum.voters=1@127.0.0.1:$controller" \
 		listener.security.protocol.map=SSL:SSL,CONTROLLER:PLAINTEXT inter.broker.listener.name=SSL \
-		ssl.keystore.type=PEM "ssl.keystore.location=$PWD/store.pem"
+		ssl.keystore.type=PEM "ssl.keystore.location=$PWD/store.pem" "$@"
+}
+
+@test "trace: clients get to use a TLS client certificate only with --allow-anonymous" {
+	tls_broker_start ssl.client.auth=required ssl.truststore.type=PEM \
+		"ssl.truststore.location=$PWD/cert.pem"
+	printf '%s\n' ssl.keystore.type=PEM "ssl.keystore.location=$PWD/store.pem" >>tls.properties
+	run -1 timeout 30 "$KAVKA_BIN" trace -b "localhost:$port" --listen 127.0.0.1:0 \
+		--command-config tls.properties
+	out_has "would use your TLS client certificate"
+	BROKER=localhost:$port trace_start --command-config tls.properties --allow-anonymous
+	"$KAVKA_BIN" topics create "$T" -b "$PROXY"
+	trace_stop
+	has_line "CreateTopics"
+}
+
+@test "trace: the cluster speaks TLS, the client does not; nobody there is told" {
+	tls_broker_start
 	# Nobody is at the first address: the next one is tried. A scheme is ignored.
 	BROKER=127.0.0.1:1,SSL://localhost:$port trace_start --command-config tls.properties
 	head -c 3000000 /dev/urandom | base64 >in
