@@ -1,4 +1,4 @@
-/* Warns of tombstones that may have expired before they were copied (transfer/lateness.h).
+/* Reports tombstones that may have expired before they were copied (transfer/lateness.h).
  *
  * A mark is the end of a source partition at some time. Once the partition is copied up to its
  * mark, it was caught up as of that time. For a compacted source, the metadata of a committed
@@ -9,7 +9,6 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "base/warning.h"
 #include "transfer/lateness.h"
 
 #define LATE_TEXT \
@@ -133,7 +132,7 @@ void tombstones_position(struct copy_part *part, bool resumes)
 		part->caught_up_ms = clock_wall_ms();
 }
 
-/* ---- The warning ----------------------------------------------------------------------------- */
+/* ---- The report ------------------------------------------------------------------------------ */
 
 void tombstones_pass_gap(struct copying *c, struct copy_part *part)
 {
@@ -152,7 +151,7 @@ void tombstones_pass_gap(struct copying *c, struct copy_part *part)
 		return;
 	state->reported_late_ms = late_ms;
 	if (is_too_late)
-		warning(WARN_EVENT, LATE_TEXT, STR(t->name), STR(t->target->name));
+		outcome_warn(c, t, COPY_INCOMPLETE, LATE_TEXT, STR(t->name), STR(t->target->name));
 	else
 		copying_note(c, LATE_TEXT, STR(t->name), STR(t->target->name));
 }

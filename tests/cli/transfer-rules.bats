@@ -79,7 +79,7 @@ hazards() { jq -r '.hazard // empty' <<<"$output" | xargs; }
 	a producer "$T" --key gone --tombstone </dev/null
 	wait_for 120 is_compacted
 	cells <<-END
-		copy    0 may lack tombstones
+		copy    7 may lack tombstones
 		migrate 7 may keep deleted keys
 		backup  7 delete.retention.ms
 		restore 0 deleted keys
