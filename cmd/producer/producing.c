@@ -3,6 +3,7 @@
 #include "cmd/producer/report.h"
 
 #include "base/clock.h"
+#include "base/units.h"
 #include "base/warning.h"
 #include "client/admin/admin.h"
 #include "client/admin/rights.h"
@@ -11,6 +12,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -297,7 +299,26 @@ int producing_check_size(const struct producing *p, struct err *err)
 		       bytes, (long long)bytes_max);
 }
 
-/* A dry run asks only about tombstones, since no other record is refused. */
+/* A timestamp in seconds dates the record in 1970, so retention would delete it at once. It is not
+ * converted, because a copy of a topic that has such timestamps must keep them. */
+static int producing_check_timestamp(struct producing *p, const struct line_record *r,
+				     struct err *err)
+{
+	if (r->timestamp < 0 || r->topic.len == 0 || !time_has_other_unit(r->timestamp))
+		return 0;
+
+	int rc = survey_would_expire(&p->maker.survey, r->topic, r->timestamp, err);
+
+	if (rc <= 0)
+		return rc;
+	err_set(err, E_INVALID,
+		"the retention of %.*s would delete a record with the timestamp %" PRId64
+		": write milliseconds, or to keep that number, give the topic retention.ms=-1",
+		STR(r->topic), r->timestamp);
+	return record_maker_locate(&p->maker, E_INVALID, err);
+}
+
+/* A dry run asks only about tombstones, since no other record is refused for its key. */
 static int producing_place(struct producing *p, struct producer_record *r, struct err *err)
 {
 	struct key_placement placement;
@@ -356,7 +377,9 @@ int producing_send(struct producing *p, const struct line_record *r, struct err 
 	typing_check_key(p, r);
 	if (p->args->rate && !p->args->generate && producing_pace(p, INPUT_BACKLOG_US) < 0)
 		return E_INTERRUPTED;
-	rc = producing_place(p, &record, err);
+	rc = producing_check_timestamp(p, r, err);
+	if (rc == 0)
+		rc = producing_place(p, &record, err);
 	if (rc < 0)
 		return rc;
 	if (!p->producer)

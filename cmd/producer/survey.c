@@ -1,20 +1,25 @@
 #include "cmd/producer/survey.h"
 #include "cmd/cli/records/part_format.h"
 
+#include "base/clock.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_configs.h"
 #include "client/denials.h"
 #include "transfer/log_sample.h"
+#include "transfer/retention_check.h"
 #include "wire/acl.h"
+#include "wire/errors.h"
 
 #define DESCRIBE_TIMEOUT_MS 10000
 
 struct surveyed_topic {
 	struct map_node node;
 	struct str name;
-	bool is_described, is_sampled, is_placed;
+	bool is_described, is_sampled, is_placed, are_configs_read;
+	bool is_missing;
 	int32_t partition_count; /* 0: the topic does not exist, or cannot be read */
 	bool may_describe_configs;
+	struct topic_configs configs; /* empty: not known */
 	struct part_format parts[2];
 	bool is_looked_up[2];
 	struct partitioner_tally tally;
@@ -80,6 +85,7 @@ static int survey_describe(struct survey *s, struct surveyed_topic *t, struct er
 		if (operations_allow(operations, ACL_READ))
 			t->partition_count = response->topics[0].partitions_count;
 		t->may_describe_configs = operations_allow(operations, ACL_DESCRIBE_CONFIGS);
+		t->is_missing = response->topics[0].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
 	}
 	if (rc == 0 && (call.rc == E_UNREACHABLE || call.rc == E_AUTH || call.rc == E_TIMEOUT))
 		s->outage = call.err;
@@ -108,32 +114,43 @@ static int survey_sample(struct survey *s, struct surveyed_topic *t, struct err 
 	return rc;
 }
 
-/* 1 unless the topic is known not to be compacted, 0, or E_INTERRUPTED. */
-static int survey_may_be_compacted(struct survey *s, const struct surveyed_topic *t)
+/* 0 or E_INTERRUPTED. */
+static int survey_read_configs(struct survey *s, struct surveyed_topic *t, struct err *err)
 {
-	const struct str key = STR_LIT("cleanup.policy");
+	const struct str keys[] = {STR_LIT("cleanup.policy"), STR_LIT("retention.ms"),
+				   STR_LIT(TIMESTAMP_TYPE)};
 	const struct config_query query = {.type = CONFIG_RESOURCE_TOPIC,
 					   .names = &t->name,
 					   .count = 1,
-					   .keys = &key,
-					   .key_count = 1,
+					   .keys = keys,
+					   .key_count = ARRAY_LEN(keys),
 					   .timeout_ms = DESCRIBE_TIMEOUT_MS};
 	struct describe_configs_response_result *result;
-	struct arena arena;
 
-	if (!t->may_describe_configs)
-		return 1;
-	arena_init(&arena);
+	if (!t->may_describe_configs || t->are_configs_read)
+		return 0;
 	denials_begin_probe();
 
-	int rc = admin_configs_read(s->client, &query, &arena, &result, &(struct err){0});
-	const struct str policy = rc == 0 ? admin_configs_value(result, key) : STR_NULL;
+	int rc = admin_configs_read(s->client, &query, s->arena, &result, err);
 
 	denials_end_probe();
-	if (rc != E_INTERRUPTED)
-		rc = !policy.data || memmem(policy.data, policy.len, "compact", strlen("compact"));
-	arena_fini(&arena);
-	return rc;
+	if (rc == E_INTERRUPTED)
+		return rc;
+	if (rc == 0)
+		topic_configs_take(&t->configs, result, s->arena);
+	t->are_configs_read = true;
+	return 0;
+}
+
+/* 1 unless the topic is known not to be compacted, 0, or E_INTERRUPTED. */
+static int survey_may_be_compacted(struct survey *s, struct surveyed_topic *t, struct err *err)
+{
+	int rc = survey_read_configs(s, t, err);
+
+	if (rc < 0)
+		return rc;
+	return str_is_null(topic_configs_get(&t->configs, "cleanup.policy")) ||
+	       topic_configs_has_policy(&t->configs, "compact");
 }
 
 /* ---- The questions ------------------------------------------------------------------------ */
@@ -169,7 +186,7 @@ int survey_placement(struct survey *s, struct str topic, struct key_placement *o
 			return err->code;
 		}
 		if (rc == 0 && t->partition_count > 1)
-			rc = survey_may_be_compacted(s, t);
+			rc = survey_may_be_compacted(s, t, err);
 		if (rc > 0 && survey_sample(s, t, err) < 0)
 			return E_INTERRUPTED;
 		if (rc < 0)
@@ -183,4 +200,22 @@ int survey_placement(struct survey *s, struct str topic, struct key_placement *o
 	}
 	*out = t->placement;
 	return 0;
+}
+
+int survey_would_expire(struct survey *s, struct str topic, int64_t timestamp, struct err *err)
+{
+	struct surveyed_topic *t = survey_topic(s, topic);
+	struct retention_check check = {0};
+	int rc = survey_describe(s, t, err);
+
+	if (rc < 0)
+		return rc;
+	/* Brokers create topics with a week's retention by default. */
+	if (t->is_missing)
+		return timestamp < clock_wall_ms();
+	rc = survey_read_configs(s, t, err);
+	if (rc < 0)
+		return rc;
+	retention_check_configure(&check, &t->configs);
+	return retention_check_expires(&check, timestamp);
 }

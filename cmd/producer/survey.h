@@ -1,7 +1,8 @@
-/* What a topic demands of new records: its subjects' schemas, and the partitioner of its keys.
+/* What a topic demands of new records: its subjects' schemas, the partitioner of its keys, and
+ * timestamps within its retention.
  *
  * Each question is put to the registry or the cluster once for a topic, when the first record needs
- * the answer. Both answers depend on one sample of the topic's newest records. No request is sent
+ * the answer. The first two depend on one sample of the topic's newest records. No request is sent
  * that Metadata reports as unauthorized; a topic that cannot be read has an empty sample. */
 #ifndef KAVKA_CMD_PRODUCER_SURVEY_H
 #define KAVKA_CMD_PRODUCER_SURVEY_H
@@ -41,5 +42,10 @@ struct key_placement {
 /* 0, E_INTERRUPTED, or why no broker has responded. */
 MUST_USE int survey_placement(struct survey *s, struct str topic, struct key_placement *out,
 			      struct err *err);
+
+/* 1 if the topic's retention would delete a record with this timestamp, or the topic does not exist
+ * yet; 0 if not, or if that is unknown; E_INTERRUPTED. */
+MUST_USE int survey_would_expire(struct survey *s, struct str topic, int64_t timestamp,
+				 struct err *err);
 
 #endif

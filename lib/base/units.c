@@ -19,6 +19,7 @@
 #define HOURS_IN_DAY 24   /* ISO 8601 allows 24:00, and Java does not */
 #define SECONDS_DIGITS 10 /* of a time between 2001 and 2286 */
 #define MILLISECONDS_DIGITS 13
+#define DATE_TEXT_MAX 40
 #define MARCH_1973_S 100000000 /* since the epoch */
 #define MARCH_1973_MS 100000000000
 #define OFFSET_TEXT_MAX 16
@@ -151,40 +152,52 @@ static bool take_milliseconds(const char *text, int64_t *out)
 
 /* Kafka dates from 2011, so a timestamp that is before 1973 as milliseconds but after it as seconds
  * was probably meant as seconds. */
-static void warn_of_seconds(int64_t ms)
+static bool number_is_seconds(int64_t number)
 {
-	if (ms >= MARCH_1973_S && ms < MARCH_1973_MS)
-		warning(WARN_CONSEQUENCE | WARN_ONCE,
-			"%" PRId64 " ms after 1970 is in 1970 to 1973; if these are seconds, "
-			"write %" PRId64 "000",
-			ms, ms);
+	return number >= MARCH_1973_S && number < MARCH_1973_MS;
 }
 
 /* The digits of `date +%Y%m%d`, alone or with %H%M or %H%M%S, are far from any recent timestamp. */
-static void warn_of_date(int64_t number)
+static bool number_is_date(int64_t number, char date[DATE_TEXT_MAX])
 {
 	bool has_minutes = number / 10000000000 == 20, has_seconds = number / 1000000000000 == 20;
 	bool has_time = has_minutes || has_seconds;
-	char digits[24], date[40];
+	char digits[24];
 	int64_t ms;
 
 	if (!has_time && number / 1000000 != 20)
-		return;
+		return false;
 	snprintf(digits, sizeof(digits), "%" PRId64, number);
-	snprintf(date, sizeof(date), "%.4s-%.2s-%.2sT%.2s:%.2s:%.2s", digits, digits + 4,
+	snprintf(date, DATE_TEXT_MAX, "%.4s-%.2s-%.2sT%.2s:%.2s:%.2s", digits, digits + 4,
 		 digits + 6, has_time ? digits + 8 : "00", has_time ? digits + 10 : "00",
 		 has_seconds ? digits + 12 : "00");
 	if (java_time_parse(date, &ms, NULL) < 0)
-		return;
-	warning(WARN_CONSEQUENCE | WARN_ONCE,
-		"%s is read as milliseconds after 1970; if this is a date, write %.*s", digits,
-		has_time ? (int)sizeof(date) : (int)DATE_LEN, date);
+		return false;
+	if (!has_time)
+		date[DATE_LEN] = '\0';
+	return true;
+}
+
+bool time_has_other_unit(int64_t ms)
+{
+	char date[DATE_TEXT_MAX];
+
+	return number_is_seconds(ms) || number_is_date(ms, date);
 }
 
 void time_warn_of_unit(int64_t ms)
 {
-	warn_of_seconds(ms);
-	warn_of_date(ms);
+	char date[DATE_TEXT_MAX];
+
+	if (number_is_seconds(ms))
+		warning(WARN_CONSEQUENCE | WARN_ONCE,
+			"%" PRId64 " ms after 1970 is in 1970 to 1973; if these are seconds, "
+			"write %" PRId64 "000",
+			ms, ms);
+	else if (number_is_date(ms, date))
+		warning(WARN_CONSEQUENCE | WARN_ONCE,
+			"%" PRId64 " is read as milliseconds after 1970; if this is a date, write %s",
+			ms, date);
 }
 
 static int64_t local_offset_ms(int64_t ms)
@@ -258,7 +271,7 @@ int time_parse(const char *text, enum time_syntax syntax, int64_t now_ms, int64_
 	       struct err *err)
 {
 	const bool is_date = strlen(text) == DATE_LEN;
-	char date[40];
+	char date[DATE_TEXT_MAX];
 	int64_t back;
 
 	if (take_milliseconds(text, ms))

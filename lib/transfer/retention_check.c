@@ -12,11 +12,16 @@ void retention_check_configure(struct retention_check *check, const struct topic
 	check->is_restamped = str_is(topic_configs_get(configs, TIMESTAMP_TYPE), "LogAppendTime");
 }
 
+bool retention_check_expires(const struct retention_check *check, int64_t timestamp)
+{
+	return check->retention_ms != 0 && !check->is_restamped && timestamp >= 0 &&
+	       clock_wall_ms() - timestamp > check->retention_ms;
+}
+
 bool retention_check_warns(struct retention_check *check, struct str topic, int64_t timestamp,
 			   struct err *warning)
 {
-	if (check->retention_ms == 0 || check->is_restamped || check->is_reported ||
-	    timestamp < 0 || clock_wall_ms() - timestamp <= check->retention_ms)
+	if (check->is_reported || !retention_check_expires(check, timestamp))
 		return false;
 	check->is_reported = true;
 	err_set(warning, E_INVALID,

@@ -13,6 +13,7 @@ struct retention_check {
 };
 
 void retention_check_configure(struct retention_check *check, const struct topic_configs *configs);
+bool retention_check_expires(const struct retention_check *check, int64_t timestamp);
 /* True, with the text in `warning`, for the first timestamp that has expired. */
 bool retention_check_warns(struct retention_check *check, struct str topic, int64_t timestamp,
 			   struct err *warning);

@@ -175,6 +175,7 @@ produce() { timeout 60 "$KAVKA_BIN" producer -b "$BROKER" "$T" "$@"; }
 @test "producer: timestamps that are not milliseconds cause one warning" {
 	local row
 
+	"$KAVKA_BIN" topics create -b "$BROKER" "$T" --config retention.ms=-1 --wait
 	for row in 'json {"value":1,"ts":1787500000}' 'json {"value":1,"ts":"1787500000"}' \
 		$'base64 -\t-\t\t1787500000'; do
 		run -0 produce --dry-run --input "${row% *}" <<<"${row#* }"$'\n'"${row#* }"
@@ -184,6 +185,25 @@ produce() { timeout 60 "$KAVKA_BIN" producer -b "$BROKER" "$T" "$@"; }
 		run -0 produce --dry-run --input json <<<"{\"value\":1,\"ts\":${row//[-T:]/}}"
 		out_has "write $row"
 	done
+}
+
+@test "producer: a timestamp in seconds is refused if retention would delete the record" {
+	local line='{"value":"kept","timestamp":1787500000}' config
+
+	run -1 produce --input json <<<"$line"
+	out_has "line 1: the retention of $T would delete"
+	"$KAVKA_BIN" topics create -b "$BROKER" "$T" --wait
+	run -1 produce --input json --dry-run <<<"$line"
+	run -1 produce --input hex <<<$'-\t00\t\t20261229'
+	run -7 produce --input json <<<'{"value":"first"}'$'\n'"$line"
+	out_has "line 2: the retention of $T would delete"
+	[ "$(got "$T" -e)" = first ]
+	for config in retention.ms=-1 cleanup.policy=compact message.timestamp.type=LogAppendTime; do
+		"$KAVKA_BIN" topics create -b "$BROKER" "$T-${config%=*}" --config "$config" --wait
+		T=$T-${config%=*} produce --input json --key a <<<"$line"
+		[ "$(got "$T-${config%=*}" -e)" = kept ]
+	done
+	[ "$(got "$T-retention.ms" -e -f %T)" = 1787500000 ]
 }
 
 @test "producer: --partitioner sends tombstones where other clients have put the keys" {
