@@ -312,6 +312,7 @@ static int broker_run(struct run *run, void *data)
 	if (rc < 0)
 		return help_usage(run, &err);
 	options.config_file = run->word_count > 0 ? run->words[0] : NULL;
+	options.protects_files = !run->is_apache;
 	options.metrics_listen = args->metrics;
 	options.json_log = strcmp(args->log_format, "json") == 0;
 	broker_overrides(run, args, &options);

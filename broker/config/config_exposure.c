@@ -33,15 +33,31 @@ bool config_listener_needs_login(const struct config *c, const struct listener *
 	       (l->protocol == SECURITY_SSL && auth && strcmp(auth, "required") == 0);
 }
 
-bool config_is_private(const struct config *c)
+/* The clients of a broker are those of its broker listeners. */
+static bool config_is_secured(const struct config *c)
 {
 	size_t count;
 	const struct listener *listeners = config_listeners(c, &count);
 
-	for (size_t i = 0; i < count; i++)
-		if (!listeners[i].is_controller && !config_listener_needs_login(c, &listeners[i]))
+	for (size_t i = 0; i < count; i++) {
+		bool has_clients = !listeners[i].is_controller || !config_is_broker(c);
+
+		if (has_clients && !config_listener_needs_login(c, &listeners[i]))
 			return false;
-	return !c->has_file && config_is_broker(c);
+	}
+	return true;
+}
+
+bool config_is_private(const struct config *c)
+{
+	return !c->has_file && config_is_broker(c) && config_is_secured(c);
+}
+
+mode_t config_umask(const struct config *c)
+{
+	if (config_is_private(c))
+		return S_IRWXG | S_IRWXO;
+	return config_is_secured(c) ? S_IRWXO : 0;
 }
 
 bool config_listener_is_closed(const struct config *c, const struct listener *l)

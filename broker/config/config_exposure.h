@@ -4,6 +4,8 @@
 
 #include "config/config.h"
 
+#include <sys/stat.h>
+
 /* A client that may alter configs must not read the node's files through a config provider, so what
  * one resolves in a dynamic config is sensitive. Whether an error about this change could quote
  * such a value. */
@@ -19,6 +21,9 @@ bool config_listener_needs_login(const struct config *c, const struct listener *
 /* Whether this is a broker without a file whose clients all need a login. What it sets up by itself
  * must not let them bypass that. */
 bool config_is_private(const struct config *c);
+/* The bits to add to the umask, so that other accounts cannot read from the node's files what its
+ * clients need a login for. */
+mode_t config_umask(const struct config *c);
 /* Whether the listener is not to be bound: it is the controller listener that a private broker has
  * added for its quorum of one, which it reaches without a socket. */
 bool config_listener_is_closed(const struct config *c, const struct listener *l);

@@ -605,8 +605,8 @@ int server_run(const struct server_options *options, struct err *err)
 	rc = server_config_load(&server.config, options, err);
 	if (rc < 0)
 		return rc;
-	if (config_is_private(server.config))
-		umask(S_IRWXG | S_IRWXO);
+	if (options->protects_files)
+		umask(umask(0) | config_umask(server.config));
 	signal(SIGPIPE, SIG_IGN);
 	(void)file_limit_raise();
 	env_posix_init(&server.env);

@@ -23,6 +23,7 @@ struct server_options {
 	unsigned override_count;
 	const char *metrics_listen; /* "[host]:port" of the HTTP port, NULL: none */
 	bool json_log;
+	bool protects_files; /* with config_umask() */
 	/* Called when the ports are bound and the directories are locked, before the node contacts
 	 * its cluster. E_UNREACHABLE repeats the call; another error ends the start. Optional. */
 	int (*on_checked)(const struct server_options *options, struct err *err);

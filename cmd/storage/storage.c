@@ -6,6 +6,7 @@
 #include "base/warning.h"
 #include "base/uuid.h"
 #include "config/config.h"
+#include "config/config_exposure.h"
 #include "config/config_translated.h"
 #include "metadata/storage_format.h"
 #include "output/print.h"
@@ -224,6 +225,8 @@ static int storage_format_run(struct run *run, void *data)
 			.scram = args->scram.items, .scram_count = args->scram.count,
 			.print = storage_print_line};
 
+		if (!run->is_apache)
+			umask(umask(0) | config_umask(config));
 		rc = storage_format(&env, &options, &err);
 		/* Scripts run --ignore-formatted before every start. */
 		if (rc == 0 && options.standalone && !args->ignore_formatted && !run->is_apache)

@@ -207,6 +207,36 @@ advertised_host()
 	[ "$(port_count) $(stat -c %a open)" = "2 755" ]
 }
 
+@test "broker: with a file, a node whose clients need a login hides its data from other accounts" {
+	local module=org.apache.kafka.common.security.plain.PlainLoginModule
+	local id=MkU3OEVBNTcwNTJENDM2Qk controller
+
+	controller=127.0.0.1:$(free_ports 1)
+	# configure PROTOCOL DIRECTORY
+	configure()
+	{
+		printf '%s\n' process.roles=broker,controller node.id=1 "log.dirs=$PWD/$2" \
+			"listeners=CLIENT://$BROKER,CONTROLLER://$controller" \
+			"controller.quorum.bootstrap.servers=$controller" \
+			"listener.security.protocol.map=CLIENT:$1,CONTROLLER:PLAINTEXT" \
+			controller.listener.names=CONTROLLER inter.broker.listener.name=CLIENT \
+			sasl.{enabled.mechanisms,mechanism.inter.broker.protocol}=PLAIN \
+			"listener.name.client.plain.sasl.jaas.config=$module required username=a password=b user_a=b;" \
+			>node.properties
+	}
+	umask 022
+	configure PLAINTEXT open
+	"$KAVKA_BIN" storage format -c node.properties -t "$id" --standalone
+	configure SASL_PLAINTEXT apache
+	kafka-storage format -c node.properties -t "$id" --standalone
+	configure SASL_PLAINTEXT secured
+	"$KAVKA_BIN" storage format -c node.properties -t "$id" --standalone
+	start_broker node.properties
+	stopped TERM
+	[ "$(stat -c %a open apache secured | xargs)" = "755 755 750" ]
+	[ -z "$(find secured -perm /o=rwx)" ]
+}
+
 @test "broker: no response has what a config provider resolves in a dynamic config" {
 	local class=org.apache.kafka.common.config.provider.FileConfigProvider
 	local configs=(timeout 60 kafka-configs --bootstrap-server "$BROKER" --broker 1)
