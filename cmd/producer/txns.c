@@ -2,6 +2,7 @@
 #include "cmd/producer/producing.h"
 #include "cmd/producer/report.h"
 
+#include "base/warning.h"
 #include "output/print.h"
 
 #include <inttypes.h>
@@ -97,8 +98,10 @@ int txns_end(struct producing *p, int rc, const struct err *run_err)
 		rc = txns_commit(p, &err);
 	err.code = rc;
 	p->is_told = p->delivery.failed_count > 0;
-	if (rc == 0 && p->producer)
-		producer_settle(p->producer);
+	if (rc == 0 && p->producer && !producer_settle(p->producer))
+		warning(WARN_EVENT,
+			"all input is committed, but consumers see the last transaction only once "
+			"all its partitions are available");
 	if (rc == 0 || (rc == E_INTERRUPTED && !t->is_open))
 		return signals_exit_code(&p->signals, EXIT_OK);
 	if (t->is_open && !txns_abort(p, &err)) {

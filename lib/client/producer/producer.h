@@ -148,8 +148,9 @@ MUST_USE int producer_commit(struct producer *p, struct err *err);
  * from the abort, resolves that; an error such as PRODUCER_FENCED does not. */
 bool producer_is_in_doubt(const struct producer *p);
 /* Waits until consumers see the last commit, whose markers are written after its response. The
- * commit stands even if the wait fails or is interrupted. Begin no transaction afterwards. */
-void producer_settle(struct producer *p);
+ * commit stands even if the wait times out or is interrupted, for which it returns false. Begin no
+ * transaction afterwards. */
+bool producer_settle(struct producer *p);
 /* Drops what was not delivered; nothing becomes visible. E_EXISTS: the commit before has been done.
  * Another error of a broker is for good: the producer can only be freed. */
 MUST_USE int producer_abort(struct producer *p, struct err *err);

@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "base/warning.h"
+#include "client/transient.h"
 
 #include <stdio.h>
 
@@ -595,15 +596,20 @@ bool producer_is_in_doubt(const struct producer *p)
 
 /* The coordinator responds to a repeated commit with CONCURRENT_TRANSACTIONS, which is retried,
  * until all markers are written. */
-void producer_settle(struct producer *p)
+bool producer_settle(struct producer *p)
 {
 	struct call call = txn_end_call(&p->txn);
 
 	assert(!p->txn.is_open);
 	if (!p->txn.end_request.committed)
-		return;
-	(void)txn_call(p, &call, NULL);
+		return true;
+
+	/* A newer producer gets its epoch, and fences this one, only after the markers. */
+	struct err err = {0};
+	int rc = txn_call(p, &call, &err);
+
 	call_fini(&call);
+	return rc == 0 || (rc != E_INTERRUPTED && !client_error_is_transient(rc, &err));
 }
 
 static bool txn_is_quiet(void *ctx)

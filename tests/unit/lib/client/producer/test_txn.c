@@ -362,6 +362,24 @@ static void settling_repeats_the_last_commit_until_it_is_complete(void **state)
 	teardown(&f);
 }
 
+static void settling_fails_only_while_the_markers_are_pending(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "max.block.ms=1000");
+	begin(&f);
+	assert_int_equal(send_to(&f, 0), 0);
+	commit(&f);
+	assert_true(producer_settle(f.p));
+	fail_once(&f, API_END_TXN, KERR_PRODUCER_FENCED);
+	assert_true(producer_settle(f.p));
+	f.m.scripts[API_END_TXN] = (struct mock_script){
+		.wrong = MOCK_ERROR, .code = KERR_CONCURRENT_TRANSACTIONS, .count = 1000000};
+	assert_false(producer_settle(f.p));
+	teardown(&f);
+}
+
 static void an_abort_tells_if_the_commit_was_done(void **state)
 {
 	struct fixture f;
@@ -463,6 +481,7 @@ int main(void)
 		cmocka_unit_test(expiry_is_fatal_with_a_successor_after_a_write_or_twice),
 		cmocka_unit_test(a_commit_without_an_answer_is_sent_again),
 		cmocka_unit_test(settling_repeats_the_last_commit_until_it_is_complete),
+		cmocka_unit_test(settling_fails_only_while_the_markers_are_pending),
 		cmocka_unit_test(an_abort_tells_if_the_commit_was_done),
 		cmocka_unit_test(a_commit_that_is_fenced_after_a_lost_response_is_in_doubt),
 		cmocka_unit_test(offsets_are_part_of_the_transaction),
