@@ -114,18 +114,23 @@ static bool topic_is_offsets(void *ctx UNUSED, struct str name)
 }
 
 /* 1 if the offsets topic exists, 0 if not or if that is unknown: a probe would create it. */
-static int probing_find_topic(struct probing *p, bool has_groups, struct err *err)
+static int probing_find_topic(struct probing *p, bool has_listed, bool has_known, struct err *err)
 {
 	struct hidden_topics stored = {.arena = p->arena, .matters = topic_is_offsets};
 	struct metadata_response *m;
 	int rc = admin_metadata(p->client, &STR_LIT(OFFSETS_TOPIC), 1, p->arena, &m, err);
 
-	if (rc < 0 || m->topics_count == 0)
+	if (rc < 0)
 		return rc;
+	if (m->topics_count == 0)
+		return has_listed;
 	p->check->partition_count = (size_t)m->topics->partitions_count;
+	/* A hosted service or a proxy may report the topic as unknown. */
+	if (has_listed)
+		return 1;
 	if (m->topics->error_code != KERR_TOPIC_AUTHORIZATION_FAILED)
 		return p->check->partition_count > 0;
-	if (has_groups)
+	if (has_known)
 		return 1;
 	rc = hidden_search(&stored, p->client, err);
 	p->check->is_unchecked = stored.count == 0 && hidden_are_possible(&stored);
@@ -150,7 +155,7 @@ static int probing_await(struct probing *p, const struct group_listing *listing,
 	else
 		p->stem = unlisted_count > 0 ? unlisted[0] : STR_LIT("group");
 
-	int rc = probing_find_topic(p, listing->count + unlisted_count > 0, err);
+	int rc = probing_find_topic(p, listing->count > 0, unlisted_count > 0, err);
 	size_t count = check->partition_count;
 
 	if (rc <= 0)

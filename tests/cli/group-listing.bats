@@ -77,6 +77,13 @@ unread()
 	[ "$(unread a)" = 3 ]
 }
 
+@test "groups: coordinators are probed also if the offsets topic is reported as unknown" {
+	create_with_group
+	run opening --after 1 --unknown-topic "$BROKER" groups delete --regex no-such-group \
+		-b "$BROKER" "${RELAY[@]}"
+	[[ ${lines[-1]} == [1-9]*" OffsetFetch requests" ]]
+}
+
 # Replaces $BROKER, for a test that changes ACLs or needs no offsets topic.
 own_broker()
 {

@@ -4,6 +4,7 @@ groups, and ends with the second refusal. The command must read relay.properties
 
 import argparse
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -16,6 +17,8 @@ parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--after", type=int, default=0, help="the number of complete listings before")
 parser.add_argument("--opened", action="store_true",
                     help="the logs are open, but the load of the groups is not scheduled yet")
+parser.add_argument("--unknown-topic", action="store_true",
+                    help="the offsets topic is reported as unknown")
 parser.add_argument("broker")
 parser.add_argument("command", nargs=argparse.REMAINDER)
 args = parser.parse_args()
@@ -36,9 +39,20 @@ class Opening(faults.Proxies):
         return "NONE" if request == "ListGroups" else REFUSALS.get(request)
 
 
+def write_renamed(connection, frame, write=faults.write_frame):
+    """Swaps the name of the offsets topic with an unused one, in both directions."""
+    names = {b"__consumer_offsets": b"__consumer_offsetz",
+             b"__consumer_offsetz": b"__consumer_offsets"}
+    write(connection, re.sub(b"|".join(names), lambda name: names[name[0]], frame))
+
+
+if args.unknown_topic:
+    faults.write_frame = write_renamed
+
 with Opening(None) as proxies:
     relay = proxies.kafka(args.broker)
     Path("relay.properties").write_text(f"kavka.address.map={args.broker}={relay}\n")
     status = subprocess.call([os.environ["KAVKA_BIN"], *args.command])
     assert proxies.requests["ListGroups"] > args.after
+    print(proxies.requests["OffsetFetch"], "OffsetFetch requests")
     sys.exit(status)
