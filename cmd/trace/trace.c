@@ -27,7 +27,7 @@ static const struct opt trace_opts[] = {
 	 .help = "The host advertised to clients; defaults to the host of --listen."},
 	{"allow-anonymous", OPT_FLAG, AT(allow_anonymous),
 	 .summary = "Let any client use your TLS certificate",
-	 .help = "Present the TLS client certificate on behalf of anyone who connects to the proxy."},
+	 .help = "Present the TLS client certificate for anyone who connects to the proxy."},
 	{"api", OPT_STRING, AT(apis), .arg = "names", .complete = COMPLETE_REQUEST,
 	 .summary = "Only these APIs, separated by commas",
 	 .help = "Show only these APIs, as a comma-separated list of names."},

@@ -196,7 +196,8 @@ void time_warn_of_unit(int64_t ms)
 			ms, ms);
 	else if (number_is_date(ms, date))
 		warning(WARN_CONSEQUENCE | WARN_ONCE,
-			"%" PRId64 " is read as milliseconds after 1970; if this is a date, write %s",
+			"%" PRId64 " is read as milliseconds after 1970; if this is a date, "
+			"write %s",
 			ms, date);
 }
 
