@@ -3,6 +3,7 @@
 #include "cmd/storage/storage_int.h"
 
 #include "base/env.h"
+#include "base/home.h"
 #include "base/warning.h"
 #include "base/uuid.h"
 #include "config/config.h"
@@ -194,6 +195,22 @@ static void storage_warn_of_second_quorum(const struct config *config)
 	}
 }
 
+/* Missing parents keep the caller's umask: root often formats a directory, and then gives it to the
+ * broker's account. A failure shows when the directory is opened. */
+static void storage_protect(const struct config *config)
+{
+	const mode_t mask = config_umask(config);
+	size_t count;
+	const char *const *paths = config_list(config, CONFIG_LOG_DIRS, &count);
+
+	if (mask == 0)
+		return;
+	for (size_t i = 0; i < count; i++)
+		home_make_parents(paths[i], 0755, NULL);
+	home_make_parents(config_metadata_log_dir(config), 0755, NULL);
+	umask(umask(0) | mask);
+}
+
 static int storage_format_run(struct run *run, void *data)
 {
 	struct storage_args *args = data;
@@ -226,7 +243,7 @@ static int storage_format_run(struct run *run, void *data)
 			.print = storage_print_line};
 
 		if (!run->is_apache)
-			umask(umask(0) | config_umask(config));
+			storage_protect(config);
 		rc = storage_format(&env, &options, &err);
 		/* Scripts run --ignore-formatted before every start. */
 		if (rc == 0 && options.standalone && !args->ignore_formatted && !run->is_apache)

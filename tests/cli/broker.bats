@@ -229,12 +229,12 @@ advertised_host()
 	"$KAVKA_BIN" storage format -c node.properties -t "$id" --standalone
 	configure SASL_PLAINTEXT apache
 	kafka-storage format -c node.properties -t "$id" --standalone
-	configure SASL_PLAINTEXT secured
+	configure SASL_PLAINTEXT parent/secured
 	"$KAVKA_BIN" storage format -c node.properties -t "$id" --standalone
 	start_broker node.properties
 	stopped TERM
-	[ "$(stat -c %a open apache secured | xargs)" = "755 755 750" ]
-	[ -z "$(find secured -perm /o=rwx)" ]
+	[ "$(stat -c %a open apache parent parent/secured | xargs)" = "755 755 755 750" ]
+	[ -z "$(find parent/secured -perm /o=rwx)" ]
 }
 
 @test "broker: no response has what a config provider resolves in a dynamic config" {
