@@ -150,8 +150,11 @@ void tombstones_pass_gap(struct copying *c, struct copy_part *part)
 	if (!is_too_late && !is_first)
 		return;
 	state->reported_late_ms = late_ms;
+	/* A first copy of a topic with a short delete.retention.ms could never succeed. */
+	const enum copy_outcome outcome = t->target->had_records ? COPY_INCOMPLETE : COPY_OK;
+
 	if (is_too_late)
-		outcome_warn(c, t, COPY_INCOMPLETE, LATE_TEXT, STR(t->name), STR(t->target->name));
+		outcome_warn(c, t, outcome, LATE_TEXT, STR(t->name), STR(t->target->name));
 	else
 		copying_note(c, LATE_TEXT, STR(t->name), STR(t->target->name));
 }

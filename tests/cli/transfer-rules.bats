@@ -86,6 +86,18 @@ hazards() { jq -r '.hazard // empty' <<<"$output" | xargs; }
 	END
 }
 
+@test "rules: a first copy that outlasts delete.retention.ms succeeds" {
+	is_compacted() { add a "$T" 9 9 --key busy && [ "$(got "$T" | grep -cx 2)" = 0 ]; }
+
+	create_empty a "$T" --config cleanup.policy=compact --config delete.retention.ms=0 \
+		--config segment.ms=1 --config min.cleanable.dirty.ratio=0
+	add a "$T" 1 1 --key first
+	add a "$T" 2 2 --key busy
+	wait_for 120 is_compacted
+	run -0 a copy "$T" "copy-$T" --rate 5
+	out_has "may lack tombstones"
+}
+
 @test "rules: records are deleted between two runs" {
 	create a "$T"
 	first_runs
