@@ -304,18 +304,20 @@ int producing_check_size(const struct producing *p, struct err *err)
 static int producing_check_timestamp(struct producing *p, const struct line_record *r,
 				     struct err *err)
 {
-	if (r->timestamp < 0 || r->topic.len == 0 || !time_has_other_unit(r->timestamp))
+	/* --timestamp has been read with its unit. */
+	if (r->timestamp == p->maker.timestamp || r->topic.len == 0 ||
+	    !time_has_other_unit(r->timestamp))
 		return 0;
 
 	int rc = survey_would_expire(&p->maker.survey, r->topic, r->timestamp, err);
 
 	if (rc <= 0)
 		return rc;
-	err_set(err, E_INVALID,
-		"the retention of %.*s would delete a record with the timestamp %" PRId64
-		": write milliseconds, or to keep that number, give the topic retention.ms=-1",
-		STR(r->topic), r->timestamp);
-	return record_maker_locate(&p->maker, E_INVALID, err);
+	err_set(err, E_MALFORMED,
+		"retention can delete a record with the timestamp %" PRId64 " at once: write "
+		"milliseconds, or to keep that number, create or alter %.*s with retention.ms=-1",
+		r->timestamp, STR(r->topic));
+	return record_maker_locate(&p->maker, E_MALFORMED, err);
 }
 
 /* A dry run asks only about tombstones, since no other record is refused for its key. */

@@ -182,7 +182,7 @@ bool time_has_other_unit(int64_t ms)
 {
 	char date[DATE_TEXT_MAX];
 
-	return number_is_seconds(ms) || number_is_date(ms, date);
+	return (ms >= 1000000000 && ms < 10000000000) || number_is_date(ms, date);
 }
 
 void time_warn_of_unit(int64_t ms)

@@ -191,13 +191,15 @@ produce() { timeout 60 "$KAVKA_BIN" producer -b "$BROKER" "$T" "$@"; }
 	local line='{"value":"kept","timestamp":1787500000}' config
 
 	run -1 produce --input json <<<"$line"
-	out_has "line 1: the retention of $T would delete"
+	out_has "line 1: retention can delete"
 	"$KAVKA_BIN" topics create -b "$BROKER" "$T" --wait
 	run -1 produce --input json --dry-run <<<"$line"
 	run -1 produce --input hex <<<$'-\t00\t\t20261229'
 	run -7 produce --input json <<<'{"value":"first"}'$'\n'"$line"
-	out_has "line 2: the retention of $T would delete"
+	out_has "line 2: retention can delete"
 	[ "$(got "$T" -e)" = first ]
+	produce --input json <<<'{"value":"day 2 of a test","timestamp":172800000}'
+	produce --value 1 --timestamp 1970-02-01T00:00Z
 	for config in retention.ms=-1 cleanup.policy=compact message.timestamp.type=LogAppendTime; do
 		"$KAVKA_BIN" topics create -b "$BROKER" "$T-${config%=*}" --config "$config" --wait
 		T=$T-${config%=*} produce --input json --key a <<<"$line"
