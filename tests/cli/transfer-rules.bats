@@ -91,7 +91,7 @@ hazards() { jq -r '.hazard // empty' <<<"$output" | xargs; }
 
 	create_empty a "$T" --config cleanup.policy=compact --config delete.retention.ms=0 \
 		--config segment.ms=1 --config min.cleanable.dirty.ratio=0
-	add a "$T" 1 1 --key first
+	for key in a b c; do add a "$T" 1 1 --key "$key"; done
 	add a "$T" 2 2 --key busy
 	wait_for 120 is_compacted
 	run -0 a copy "$T" "copy-$T" --rate 5
