@@ -10,16 +10,6 @@
     <kafka.version>4.4.0</kafka.version>
     <apacheds.version>2.0.0-M24</apacheds.version>
   </properties>
-  <dependencyManagement>
-    <dependencies>
-      <!-- Not published for ${kafka.version}. -->
-      <dependency>
-        <groupId>org.apache.kafka</groupId>
-        <artifactId>kafka-tools-api</artifactId>
-        <version>4.3.1</version>
-      </dependency>
-    </dependencies>
-  </dependencyManagement>
   <dependencies>
     <!-- The code that the tests are compiled against. -->
     <dependency>
@@ -213,12 +203,12 @@
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
       <artifactId>log4j-slf4j-impl</artifactId>
-      <version>2.25.3</version>
+      <version>2.26.1</version>
     </dependency>
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
       <artifactId>log4j-core</artifactId>
-      <version>2.25.3</version>
+      <version>2.26.1</version>
     </dependency>
     <!-- The Kerberos server of the GSSAPI tests. -->
     <dependency>
