@@ -1,6 +1,6 @@
 # kavka: Apache Kafka rebuilt in C as one multi-call binary. Read top to bottom:
 # options, libraries, lib, broker, commands, extras, kavka, installation, tests.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(kavka VERSION 1.0.0 LANGUAGES C
 	DESCRIPTION "Apache Kafka's tools and broker as one small binary")
 
@@ -14,7 +14,13 @@ option(KAVKA_TESTS "Build the tests, which need Linux" ${LINUX})
 option(KAVKA_PORTABLE "Use only the POSIX fallbacks of lib/base/os" OFF)
 option(KAVKA_FAULTS "Build deliberate faults in, for the simulator to find (lib/base/fault.h)" OFF)
 
-set(CMAKE_C_STANDARD 17)
+# conda-forge has no newer cross compiler than GCC 15 for the aarch64 release files.
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 16
+	AND NOT CMAKE_CROSSCOMPILING)
+	message(FATAL_ERROR "GCC 16 or newer is needed: see docs/install.md")
+endif()
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_BUILD_TYPE)

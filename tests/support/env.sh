@@ -8,6 +8,9 @@
 support_dir=$(cd "${BASH_SOURCE[0]%/*}" && pwd)
 top_dir=${support_dir%/tests/support}
 
+# Empty unless tests/support/toolchain has had to install newer tools.
+[[ $PATH == "$top_dir/build/toolchain:"* ]] || PATH=$top_dir/build/toolchain:$PATH
+
 KAVKA_CACHE=${KAVKA_CACHE:-$HOME/.cache/kavka-tests}
 KAVKA_BUILD=${KAVKA_BUILD:-$top_dir/build/release}
 KAVKA_BIN=${KAVKA_BIN:-$KAVKA_BUILD/kavka}
@@ -22,6 +25,21 @@ die()
 need()
 {
 	command -v "$1" >/dev/null || die "'$1' is missing (apt-get install $2)"
+}
+
+# at_least VERSION COMMAND...: compares the first number that COMMAND prints.
+at_least()
+{
+	local found
+
+	found=$("${@:2}" 2>/dev/null | grep -Eo '[0-9]+(\.[0-9]+)*' | head -n 1)
+	[ -n "$found" ] && printf '%s\n' "$1" "$found" | sort -C -t . -k 1,1n -k 2,2n
+}
+
+# need_version NAME VERSION COMMAND...: for a tool that Debian has only in an older version.
+need_version()
+{
+	at_least "${@:2}" || die "$1 $2 or newer is needed on the PATH"
 }
 
 # wait_for SECONDS COMMAND...: runs COMMAND until it succeeds; fails after SECONDS.

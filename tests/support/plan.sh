@@ -37,6 +37,7 @@ plan_prepare()
 	# shellcheck disable=SC2034  # the lanes report often enough
 	PROGRESS_S=600
 	step "packages" 900 tests/support/install-packages build run test ci peers || return
+	step "toolchain" 900 tests/support/toolchain || return
 	bypass_python_shim
 	# Objects are shared between checkouts.
 	export CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_DIR=$KAVKA_CACHE/ccache

@@ -1,6 +1,6 @@
 # kavka_wire_generate(TARGET): adds the structs and descriptors of lib/wire/schema to a target;
 # whoever links with it finds them as "wire/messages.h".
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.14 REQUIRED COMPONENTS Interpreter)
 
 function(kavka_wire_generate target)
 	set(here ${CMAKE_SOURCE_DIR}/lib/wire)

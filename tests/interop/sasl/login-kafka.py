@@ -7,8 +7,6 @@ import logging
 import sys
 import time
 
-sys.path.append("/usr/lib/python3/dist-packages")  # gssapi is Debian's
-
 from kafka.admin import KafkaAdminClient
 from kafka.net.sasl.oauth import AbstractTokenProvider
 
