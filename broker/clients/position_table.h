@@ -50,7 +50,7 @@ struct lookups {
 		struct node_activity_sender sender;
 		uint64_t bits;         /* activity_partition_bit() of LOOKUP_BITS */
 		int64_t closed_age_ms; /* -1: it is open */
-	} * items;
+	} *items;
 	size_t count;
 };
 

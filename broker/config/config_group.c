@@ -15,10 +15,8 @@ static const struct {
 	enum config_key min, value, max;
 } bounds[] = {
 #define BOUNDS(kind, what) \
-	{ \
-		CONFIG_GROUP_##kind##_MIN_##what, CONFIG_GROUP_##kind##_##what, \
-			CONFIG_GROUP_##kind##_MAX_##what \
-	}
+	{CONFIG_GROUP_##kind##_MIN_##what, CONFIG_GROUP_##kind##_##what, \
+	 CONFIG_GROUP_##kind##_MAX_##what}
 	BOUNDS(CONSUMER, ASSIGNMENT_INTERVAL_MS),
 	BOUNDS(CONSUMER, HEARTBEAT_INTERVAL_MS),
 	BOUNDS(CONSUMER, SESSION_TIMEOUT_MS),
@@ -45,12 +43,8 @@ static const struct {
 	enum group_config_key group_heartbeat, group_session;
 } sessions[] = {
 #define SESSION(kind) \
-	{ \
-		CONFIG_GROUP_##kind##_HEARTBEAT_INTERVAL_MS, \
-			CONFIG_GROUP_##kind##_SESSION_TIMEOUT_MS, \
-			GROUP_CONFIG_##kind##_HEARTBEAT_INTERVAL_MS, \
-			GROUP_CONFIG_##kind##_SESSION_TIMEOUT_MS \
-	}
+	{CONFIG_GROUP_##kind##_HEARTBEAT_INTERVAL_MS, CONFIG_GROUP_##kind##_SESSION_TIMEOUT_MS, \
+	 GROUP_CONFIG_##kind##_HEARTBEAT_INTERVAL_MS, GROUP_CONFIG_##kind##_SESSION_TIMEOUT_MS}
 	SESSION(CONSUMER),
 	SESSION(SHARE),
 	SESSION(STREAMS),

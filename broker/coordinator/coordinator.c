@@ -268,7 +268,7 @@ void coordinator_wait_cancel(struct coordinator_wait *w)
 
 static void wait_end(struct coordinator_wait *w, enum kafka_error error)
 {
-	void (*done)(struct coordinator_wait * w, enum kafka_error error) = w->done;
+	void (*done)(struct coordinator_wait *w, enum kafka_error error) = w->done;
 
 	assert(done); /* a wait completes only once */
 	coordinator_wait_cancel(w);

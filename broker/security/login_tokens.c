@@ -12,7 +12,7 @@
 #define SAY_PLACE "broker/oauth"
 
 /* The default of sasl.login.refresh.window.factor. */
-#define REFRESH_AT(ms) ((ms)*8 / 10)
+#define REFRESH_AT(ms) ((ms) * 8 / 10)
 
 struct login_token {
 	struct bearer bearer;

@@ -190,7 +190,7 @@ void conn_quotas_apply(struct conn_quotas *q, const struct image *before, const 
 		for (uint32_t i = 0; i < new->value_count; i++)
 			if (str_is(new->values[i].key, "connection_creation_rate"))
 				host_numbers_add(numbers, new->parts[0].name,
-						 (int64_t) new->values[i].value);
+						 (int64_t)new->values[i].value);
 	host_limits_look_up(q, &q->ip_rates, numbers);
 }
 

@@ -55,7 +55,7 @@ static int check_limits(const struct config *now, const struct config *next, str
 		const char *old = config_listener_text(now, listener, name);
 		const char *new = config_listener_text(next, listener, name);
 
-		if (new &&strtoll(new, NULL, 10) <= 0 && (!old || strcmp(old, new) != 0))
+		if (new && strtoll(new, NULL, 10) <= 0 && (!old || strcmp(old, new) != 0))
 			return err_set(err, E_INVALID, "Invalid %s %s", name, new);
 	}
 	return 0;

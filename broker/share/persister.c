@@ -311,7 +311,9 @@ void share_end_ask(struct shard *on, struct share_end *end)
 
 #define KIND(key) \
 	{ \
-		.api = (key), .name = "share-persister", .build = questions_build, \
+		.api = (key), \
+		.name = "share-persister", \
+		.build = questions_build, \
 		.answered = questions_answered, \
 	}
 static const struct node_queue_ops kinds[KIND_COUNT] = {

@@ -9,10 +9,12 @@
 /* ---- For wire_convert() ---------------------------------------------------------------------- */
 
 #define FIELD(owner, field, schema_name, wire_type) \
-	{ \
-		.name = (schema_name), .at = offsetof(struct owner, field), .type = (wire_type), \
-		.until = WIRE_VERSION_MAX, .nullable_since = 1, .tag = -1 \
-	}
+	{.name = (schema_name), \
+	 .at = offsetof(struct owner, field), \
+	 .type = (wire_type), \
+	 .until = WIRE_VERSION_MAX, \
+	 .nullable_since = 1, \
+	 .tag = -1}
 
 static const struct wire_field batch_fields[] = {
 	FIELD(share_batch, first_offset, "FirstOffset", WIRE_INT64),

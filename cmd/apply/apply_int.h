@@ -22,14 +22,15 @@ struct spec_selection_args {
 	 .summary = "Only the topics that match, and their ACLs", \
 	 .help = "Only the topics that match this regular expression, and their ACLs; may be " \
 		 "repeated."}, \
-	{ \
-		"only", OPT_LIST, AT(selection.sections), \
-			.arg = "sections", .complete = COMPLETE_WORDS, \
-			.words = "topics acls quotas brokers", \
-			.summary = "Sections: topics, acls, quotas, brokers", \
-			.help = "Only these sections, separated by commas: topics, acls, quotas, " \
-				"brokers." \
-	}
+		{"only", \
+		 OPT_LIST, \
+		 AT(selection.sections), \
+		 .arg = "sections", \
+		 .complete = COMPLETE_WORDS, \
+		 .words = "topics acls quotas brokers", \
+		 .summary = "Sections: topics, acls, quotas, brokers", \
+		 .help = "Only these sections, separated by commas: topics, acls, quotas, " \
+			 "brokers."}
 
 /* Fills the query's sections and pattern. E_USAGE. */
 MUST_USE int selection_parse(const struct spec_selection_args *args, struct arena *arena,

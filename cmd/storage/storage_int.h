@@ -9,11 +9,14 @@
 
 /* A shared option row, for a command whose arguments have a `config` field. */
 #define OPT_CONFIG \
-	{ \
-		"config", OPT_STRING, AT(config), \
-			.arg = "file", .brief = 'c', .flags = OPT_REQUIRED, \
-			.complete = COMPLETE_FILE, .help = "The broker's properties file." \
-	}
+	{"config", \
+	 OPT_STRING, \
+	 AT(config), \
+	 .arg = "file", \
+	 .brief = 'c', \
+	 .flags = OPT_REQUIRED, \
+	 .complete = COMPLETE_FILE, \
+	 .help = "The broker's properties file."}
 
 extern const struct command storage_export_command, storage_recover_command;
 

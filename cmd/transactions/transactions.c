@@ -20,28 +20,35 @@
 #define AT(field) offsetof(struct transactions_args, field)
 #define OPTS_ALL OPTS_CLUSTER, OPTS_ADMIN, OPTS_OUTPUT
 #define OPT_ID \
-	{ \
-		"transactional-id", OPT_STRING, AT(id), .arg = "id", .old = "transactionalId", \
-							.flags = OPT_REQUIRED, \
-							.help = "The transactional id." \
-	}
+	{"transactional-id", \
+	 OPT_STRING, \
+	 AT(id), \
+	 .arg = "id", \
+	 .old = "transactionalId", \
+	 .flags = OPT_REQUIRED, \
+	 .help = "The transactional id."}
 #define OPT_TOPIC(more, text) \
-	{ \
-		"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', \
-						.flags = OPT_OWN_BRIEF | (more), \
-						.complete = COMPLETE_TOPIC, .help = (text) \
-	}
+	{"topic", \
+	 OPT_STRING, \
+	 AT(topic), \
+	 .arg = "topic", \
+	 .brief = 't', \
+	 .flags = OPT_OWN_BRIEF | (more), \
+	 .complete = COMPLETE_TOPIC, \
+	 .help = (text)}
 #define OPT_PARTITION \
-	{ \
-		"partition", OPT_INT, AT(partition), \
-			.arg = "partition", .brief = 'p', .min = 0, .max = INT32_MAX, \
-			.flags = OPT_OWN_BRIEF | OPT_REQUIRED, .help = "The partition." \
-	}
+	{"partition", \
+	 OPT_INT, \
+	 AT(partition), \
+	 .arg = "partition", \
+	 .brief = 'p', \
+	 .min = 0, \
+	 .max = INT32_MAX, \
+	 .flags = OPT_OWN_BRIEF | OPT_REQUIRED, \
+	 .help = "The partition."}
 #define OPT_BROKER(text) \
-	{ \
-		"broker-id", OPT_INT, AT(broker), .arg = "id", .value = "-1", .min = -1, \
-						  .max = INT32_MAX, .help = (text) \
-	}
+	{"broker-id",   OPT_INT,   AT(broker),       .arg = "id", \
+	 .value = "-1", .min = -1, .max = INT32_MAX, .help = (text)}
 
 static const struct opt transactions_opts[] = {OPTS_ALL, OPT_END};
 static const struct opt list_opts[] = {

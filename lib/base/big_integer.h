@@ -6,8 +6,8 @@
 #include "base/buf.h"
 
 /* Upper bounds: a byte holds 2.41 digits. */
-#define BIG_INTEGER_BYTES(digit_count) ((size_t)(digit_count)*5 / 12 + 2)
-#define BIG_INTEGER_DIGITS(len) ((size_t)(len)*5 / 2 + 10)
+#define BIG_INTEGER_BYTES(digit_count) ((size_t)(digit_count) * 5 / 12 + 2)
+#define BIG_INTEGER_DIGITS(len) ((size_t)(len) * 5 / 2 + 10)
 
 /* In `arena`, in as few bytes as possible. No digits are 0. */
 struct str big_integer_from_digits(struct arena *arena, struct str digits, bool is_negative);

@@ -57,7 +57,7 @@ static bool take_exponent(const char **p, const char *end, int64_t *exponent)
 	bool is_negative = take_sign(p, end);
 	const char *first = *p;
 
-	for (; *p < end && isdigit((uint8_t) * *p); (*p)++)
+	for (; *p < end && isdigit((uint8_t)**p); (*p)++)
 		*exponent = MIN(*exponent * 10 + (**p - '0'), EXPONENT_MAX);
 	if (is_negative)
 		*exponent = -*exponent;

@@ -219,7 +219,7 @@ static uint32_t parse_char(struct parser *p)
 	}
 	control = take_one_of(p, "afnrtv");
 	if (control >= 0)
-		return (uint8_t) "\a\f\n\r\t\v"[control];
+		return (uint8_t)"\a\f\n\r\t\v"[control];
 	if (take(p, "x{")) {
 		is_valid = take_number(p, 16, INT32_MAX, &c) > 0 && c <= 0x10ffff && take(p, "}");
 	} else if (take(p, "x")) {
@@ -255,10 +255,7 @@ static bool parse_posix_class(struct parser *p, struct char_set *s)
 {
 #define CLASS(name, ranges) \
 	{ \
-		name, \
-		{ \
-			ranges, sizeof(ranges) - 1 \
-		} \
+		name, {ranges, sizeof(ranges) - 1} \
 	}
 	static const struct {
 		const char *name;

@@ -66,7 +66,7 @@ static void parser_fail(struct parser *p, const char *problem)
 
 static bool parser_sees(const struct parser *p, const char *any_of)
 {
-	return p->pos<p->end && * p->pos> 0 && *p->pos < 0x80 && strchr(any_of, *p->pos);
+	return p->pos < p->end && *p->pos > 0 && *p->pos < 0x80 && strchr(any_of, *p->pos);
 }
 
 static bool parser_accept(struct parser *p, char c)

@@ -256,9 +256,9 @@ static bool number_compare(const struct json_value *a, const struct json_value *
 static bool fast_compare(struct jq_fast *f, const struct json_value *a, const struct json_value *b,
 			 int *order)
 {
-	static const int ranks[] = {
-		[JSON_NULL] = 0, [JSON_FALSE] = 1,  [JSON_TRUE] = 2,  [JSON_INTEGER] = 3,
-		[JSON_REAL] = 3, [JSON_STRING] = 4, [JSON_ARRAY] = 5, [JSON_OBJECT] = 6};
+	static const int ranks[] = {[JSON_NULL] = 0,    [JSON_FALSE] = 1, [JSON_TRUE] = 2,
+				    [JSON_INTEGER] = 3, [JSON_REAL] = 3,  [JSON_STRING] = 4,
+				    [JSON_ARRAY] = 5,   [JSON_OBJECT] = 6};
 	struct str x, y;
 
 	*order = ranks[a->type] - ranks[b->type];

@@ -10,9 +10,9 @@
 #define UNIT_ESCAPE_LEN 6 /* \uXXXX */
 
 /* By the character after a backslash. 0 for 'u', and for those that make no escape. */
-static const char unescaped[UINT8_MAX + 1] = {
-	['"'] = '"',  ['\\'] = '\\', ['/'] = '/',  ['b'] = '\b',
-	['f'] = '\f', ['n'] = '\n',  ['r'] = '\r', ['t'] = '\t'};
+static const char unescaped[UINT8_MAX + 1] = {['"'] = '"',  ['\\'] = '\\', ['/'] = '/',
+					      ['b'] = '\b', ['f'] = '\f',  ['n'] = '\n',
+					      ['r'] = '\r', ['t'] = '\t'};
 
 struct json_scan json_scan_of(struct str text)
 {

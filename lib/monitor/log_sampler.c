@@ -287,8 +287,8 @@ static void round_records(struct log_sampler *s)
 
 static void log_sampler_advance(struct log_sampler *s)
 {
-	static void (*const rounds[])(struct log_sampler *
-				      s) = {round_log_ends, round_leader_offsets, round_records};
+	static void (*const rounds[])(struct log_sampler *s) = {
+		round_log_ends, round_leader_offsets, round_records};
 
 	while (list_empty(&s->requests) && s->round < ARRAY_LEN(rounds))
 		rounds[s->round++](s);

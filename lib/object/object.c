@@ -270,7 +270,7 @@ int object_delete(struct object_store *store, const char *key, const struct obje
 	int rc = call_begin(&call, false);
 
 	if (rc == 0)
-		rc = store->ops->delete (&call);
+		rc = store->ops->delete(&call);
 	return call_end(&call, rc == E_NOT_FOUND ? 0 : rc, err);
 }
 

@@ -2,28 +2,14 @@
 #include "schema/protobuf_descriptor.h"
 
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
-#define STRING(name_, number_) \
-	{ \
-		.name = (name_), .number = (number_) \
-	}
-#define BOOL(name_, number_) \
-	{ \
-		.name = (name_), .number = (number_), .words = bools \
-	}
+#define STRING(name_, number_) {.name = (name_), .number = (number_)}
+#define BOOL(name_, number_) {.name = (name_), .number = (number_), .words = bools}
 #define ENUM(name_, number_, ...) \
-	{ \
-		.name = (name_), .number = (number_), .words = WORDS(__VA_ARGS__) \
-	}
-#define FEATURES(number_) \
-	{ \
-		.name = "features", .number = (number_), .fields = features \
-	}
+	{.name = (name_), .number = (number_), .words = WORDS(__VA_ARGS__)}
+#define FEATURES(number_) {.name = "features", .number = (number_), .fields = features}
 #define META_EXTENSION_NUMBER 1088 /* in confluent/meta.proto */
 #define META(name_) \
-	{ \
-		.name = (name_), .number = META_EXTENSION_NUMBER, .fields = meta, \
-		.is_extension = true \
-	}
+	{.name = (name_), .number = META_EXTENSION_NUMBER, .fields = meta, .is_extension = true}
 
 static const char *const bools[] = {"false", "true", NULL};
 

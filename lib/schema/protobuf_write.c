@@ -617,9 +617,9 @@ static int write_mask(struct writer *w, const struct json_node *json)
 static int write_any_json(struct writer *w, const struct protobuf_named *type,
 			  const struct json_node *json)
 {
-	static const uint32_t numbers[] = {
-		[JSON_NULL] = 1, [JSON_INTEGER] = 2, [JSON_REAL] = 2,   [JSON_STRING] = 3,
-		[JSON_TRUE] = 4, [JSON_FALSE] = 4,   [JSON_OBJECT] = 5, [JSON_ARRAY] = 6};
+	static const uint32_t numbers[] = {[JSON_NULL] = 1,   [JSON_INTEGER] = 2, [JSON_REAL] = 2,
+					   [JSON_STRING] = 3, [JSON_TRUE] = 4,    [JSON_FALSE] = 4,
+					   [JSON_OBJECT] = 5, [JSON_ARRAY] = 6};
 
 	return write_field(w, protobuf_field_find(type, numbers[json->type]), json);
 }

@@ -306,7 +306,7 @@ static void write_scope(struct writer *w, const struct spec *spec)
 void spec_write(const struct spec *spec, enum spec_syntax syntax, struct out *out)
 {
 	/* In the order of spec_section_names. */
-	static void (*const section_writers[])(struct writer * w, const struct spec *spec) = {
+	static void (*const section_writers[])(struct writer *w, const struct spec *spec) = {
 		write_topics, write_acls, write_quotas, write_brokers};
 	struct writer w = {.out = out, .is_json = syntax == SPEC_JSON};
 

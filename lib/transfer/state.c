@@ -400,7 +400,7 @@ int state_claim(struct transfer *t, struct err *err)
 
 int state_save_roster(struct transfer *t, struct err *err)
 {
-	uint8_t(*entries)[ROSTER_ENTRY_BYTES] = xcalloc(t->topic_count + 1, sizeof(*entries));
+	uint8_t (*entries)[ROSTER_ENTRY_BYTES] = xcalloc(t->topic_count + 1, sizeof(*entries));
 	struct sink *s = &t->sink;
 	size_t count = t->topic_count;
 

@@ -116,7 +116,7 @@ static void classic_sync(struct member *m, const struct join_group_response *joi
 {
 	int32_t count = MAX(joined->members_count, 1), each = m->group->partitions / count;
 	struct sync_group_request_assignment *given = xcalloc((size_t)count, sizeof(*given));
-	uint8_t(*numbers)[4] = xcalloc((size_t)count, sizeof(*numbers));
+	uint8_t (*numbers)[4] = xcalloc((size_t)count, sizeof(*numbers));
 	const struct sync_group_response *a;
 	struct sync_group_request r;
 

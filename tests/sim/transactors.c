@@ -461,7 +461,7 @@ static void end(struct transactor *t)
 
 static void transactor_step(void *ctx)
 {
-	static void (*const steps[])(struct transactor * t) = {
+	static void (*const steps[])(struct transactor *t) = {
 		[STEP_FIND] = find,   [STEP_INIT] = init,       [STEP_BEGIN] = begin,
 		[STEP_ADD] = add,     [STEP_PRODUCE] = produce, [STEP_END] = end,
 		[STEP_STRAY] = stray,

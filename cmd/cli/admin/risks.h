@@ -9,10 +9,7 @@
 
 /* The row of a table whose AT() knows a flag `force`. */
 #define OPT_FORCE_HELP "Allow a harmful or ineffective change."
-#define OPT_FORCE \
-	{ \
-		"force", OPT_FLAG, AT(force), .flags = OPT_OWN, .help = OPT_FORCE_HELP \
-	}
+#define OPT_FORCE {"force", OPT_FLAG, AT(force), .flags = OPT_OWN, .help = OPT_FORCE_HELP}
 
 /* Adds a change of a config, and what it means for topics. A null value removes the config. */
 void risks_propose_config(struct proposal *proposal, enum config_resource type, struct str resource,

@@ -5,11 +5,9 @@
 #include "cmd/cli/connection/connect.h"
 
 #define OPTS_ZOOKEEPER_TLS \
-	{ \
-		"zk-tls-config-file", OPT_STRING, AT(zookeeper_tls_file), \
-			.arg = "file", .flags = OPT_OLD, \
-			.help = "ZooKeeper client settings, which must not enable TLS." \
-	}
+	{"zk-tls-config-file",   OPT_STRING, \
+	 AT(zookeeper_tls_file), .arg = "file", \
+	 .flags = OPT_OLD,       .help = "ZooKeeper client settings, which must not enable TLS."}
 
 /* Sets bootstrap.servers to the live brokers' listeners with the security.protocol of `config`.
  * `timeout_ms` 0: a default. E_UNREACHABLE, E_INVALID. */

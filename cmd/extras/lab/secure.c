@@ -238,9 +238,13 @@ void secure_own_client(const struct lab *lab, const char **servers, const char *
 
 #define ALLOW(who, what, type, name) \
 	{ \
-		.principal = STR_LIT("User:" who), .host = STR_LIT(ACL_ANYTHING), \
-		.operation = (what), .resource_type = (type), .resource_name = STR_LIT(name), \
-		.pattern_type = ACL_PREFIXED, .permission_type = ACL_ALLOW, \
+		.principal = STR_LIT("User:" who), \
+		.host = STR_LIT(ACL_ANYTHING), \
+		.operation = (what), \
+		.resource_type = (type), \
+		.resource_name = STR_LIT(name), \
+		.pattern_type = ACL_PREFIXED, \
+		.permission_type = ACL_ALLOW, \
 	}
 
 void secure_format(const struct lab *lab, struct storage_format_options *options)

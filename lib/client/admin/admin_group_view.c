@@ -364,7 +364,7 @@ static void share_offsets_read(struct arena *a,
 	struct share_offset {
 		struct position start;
 		int64_t lag;
-	} * all;
+	} *all;
 	size_t max = 1;
 
 	for (int32_t t = 0; t < from->topics_count; t++)

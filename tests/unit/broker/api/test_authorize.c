@@ -232,11 +232,13 @@ static void test_every_request_needs_a_permission(void **state)
 /* ---- What the client may not know of --------------------------------------------------------- */
 
 #define ALICE(type, op) \
-	{ \
-		.resource_type = ACL_##type, .pattern_type = ACL_LITERAL, .name = SECRET, \
-		.principal = STR_LIT("User:ANONYMOUS"), .host = STR_LIT("*"), \
-		.operation = ACL_##op, .permission = ACL_ALLOW \
-	}
+	{.resource_type = ACL_##type, \
+	 .pattern_type = ACL_LITERAL, \
+	 .name = SECRET, \
+	 .principal = STR_LIT("User:ANONYMOUS"), \
+	 .host = STR_LIT("*"), \
+	 .operation = ACL_##op, \
+	 .permission = ACL_ALLOW}
 
 static void test_topics_are_hidden(void **state)
 {

@@ -223,10 +223,7 @@ static void groups_and_client_metrics(void **state)
 		const char *error;
 	} rows[] = {
 #define GROUP(name, value, rc, error) {CONFIG_RESOURCE_GROUP, name, value, rc, error}
-#define METRICS(name, value, rc, error) \
-	{ \
-		CONFIG_RESOURCE_CLIENT_METRICS, name, value, rc, error \
-	}
+#define METRICS(name, value, rc, error) {CONFIG_RESOURCE_CLIENT_METRICS, name, value, rc, error}
 		GROUP("consumer.session.timeout.ms", "50000", 0, ""),
 		GROUP("consumer.session.timeout.ms", "1", E_INVALID,
 		      "consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive."),

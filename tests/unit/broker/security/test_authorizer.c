@@ -10,17 +10,21 @@
 #include "unit/broker/security/given.h"
 
 #define ALLOW(type, pattern_, name_, who, from, op) \
-	{ \
-		.resource_type = ACL_##type, .pattern_type = ACL_##pattern_, \
-		.name = STR_LIT(name_), .principal = STR_LIT(who), .host = STR_LIT(from), \
-		.operation = ACL_##op, .permission = ACL_ALLOW \
-	}
+	{.resource_type = ACL_##type, \
+	 .pattern_type = ACL_##pattern_, \
+	 .name = STR_LIT(name_), \
+	 .principal = STR_LIT(who), \
+	 .host = STR_LIT(from), \
+	 .operation = ACL_##op, \
+	 .permission = ACL_ALLOW}
 #define DENY(type, pattern_, name_, who, from, op) \
-	{ \
-		.resource_type = ACL_##type, .pattern_type = ACL_##pattern_, \
-		.name = STR_LIT(name_), .principal = STR_LIT(who), .host = STR_LIT(from), \
-		.operation = ACL_##op, .permission = ACL_DENY \
-	}
+	{.resource_type = ACL_##type, \
+	 .pattern_type = ACL_##pattern_, \
+	 .name = STR_LIT(name_), \
+	 .principal = STR_LIT(who), \
+	 .host = STR_LIT(from), \
+	 .operation = ACL_##op, \
+	 .permission = ACL_DENY}
 
 static const struct acl acls[] = {
 	ALLOW(TOPIC, LITERAL, "orders", "User:alice", "*", READ),

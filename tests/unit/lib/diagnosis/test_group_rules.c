@@ -6,7 +6,7 @@
 #include "wire/history.h"
 
 #define NOW_MS 1800000000000
-#define AGO(seconds) (NOW_MS - (int64_t)(seconds)*1000)
+#define AGO(seconds) (NOW_MS - (int64_t)(seconds) * 1000)
 #define HOUR_S 3600
 #define DAY_S 86400
 

@@ -11,7 +11,7 @@
 	"w\0\0\0\1\0\0\0\2" \
 	"\0\0\0\0\0\0\0\0" \
 	"\0\0\0\0\0\0\0\0"
-#define NUMERIC(precision, scale) (((precision) << 16 | ((scale)&0x7ff)) + 4)
+#define NUMERIC(precision, scale) (((precision) << 16 | ((scale) & 0x7ff)) + 4)
 
 static struct err err;
 static struct arena arena;
