@@ -3,6 +3,7 @@
 #include "cmd/dump/remote_text.h"
 #include "base/utf8.h"
 
+#include "schema/internal_record.h"
 #include "wire/json.h"
 #include "wire/record_frame.h"
 #include "wire/varint.h"
@@ -155,6 +156,8 @@ static int coordinator_read(struct decoder *d, enum record_family family, const 
 		return err->code;
 	if (type->value == &group_metadata_value_desc)
 		group_open(json, msg, &d->scratch);
+	if (type->value == &transaction_log_value_desc)
+		internal_record_name_state(json);
 	return framed_json(&d->value, "version", version, json);
 }
 

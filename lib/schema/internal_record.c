@@ -24,7 +24,7 @@ const struct record_type *internal_record_type(enum record_family family, const 
 	return r->key.len < 2 ? NULL : record_type_by_number(family, (int16_t)be16(r->key.data));
 }
 
-static void transaction_name_state(json_t *data)
+void internal_record_name_state(json_t *data)
 {
 	static const char *const names[] = {
 		"Empty",          "Ongoing",       "PrepareCommit", "PrepareAbort",
@@ -67,6 +67,6 @@ json_t *internal_record_json(const struct record_type *type, const struct record
 	if (!data)
 		return NULL;
 	if (names_state && desc == &transaction_log_value_desc)
-		transaction_name_state(data);
+		internal_record_name_state(data);
 	return json_pack("{s:i,s:o}", is_key ? "type" : "version", head, "data", data);
 }

@@ -15,6 +15,9 @@ bool internal_record_family(struct str topic, enum record_family *family);
 /* The type that the record's key names; NULL if it names none of the family. */
 const struct record_type *internal_record_type(enum record_family family, const struct record *r);
 
+/* Replaces the number of the state in a TransactionLogValue's JSON by its name. */
+void internal_record_name_state(json_t *data);
+
 /* Gives {"type":1,"data":{...}} for a key, and {"version":4,"data":{...}} or JSON's null for a
  * value. With `names_state`, a transaction's state is a name instead of a number. NULL with `err`
  * set if the bytes do not fit the type. */
