@@ -142,7 +142,7 @@ TOOLS = [
         "to-offset": "0 100",
         "validate-regex": "a.* [",
     }),
-    Tool("kafka-configs", "kafka.admin.ConfigCommand", [
+    Tool("kafka-configs", "org.apache.kafka.tools.ConfigCommand", [
         "describe entity-type=topics entity-name=orders",
         "describe user=alice",
         "alter topic=orders add-config=segment.ms=7200000,cleanup.policy=[compact,delete]",
