@@ -282,7 +282,10 @@ static int bucket_put(struct bucket *b, const char *key, const struct object_pie
 		old.version = (struct object_version){0};
 	if (rc == 0 || rc == E_NOT_FOUND)
 		rc = object_put_if(b->store, key, piece, &old.version, &guard, &err);
-	if (rc == E_EXISTS && (rc = lease_confirm(b->lease, &err)) == 0)
+	if (rc != E_EXISTS)
+		return bucket_result(b, rc, &err);
+	rc = lease_confirm(b->lease, &err);
+	if (rc == 0)
 		rc = err_set(&err, E_EXISTS,
 			     "%s/%s has changed although this run holds the lock, by a delayed "
 			     "request or another program; run the backup again",

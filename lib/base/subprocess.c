@@ -377,7 +377,8 @@ static pid_t launch_fork(UNUSED const struct launch *l)
 {
 #ifdef OS_LINUX
 	if (l->path && !l->options->user && l->lifeline[0] < 0) {
-		pid_t pid = vfork(); /* NOLINT(clang-analyzer-security.insecureAPI.vfork) */
+		/* NOLINTNEXTLINE(clang-analyzer-security.insecureAPI.vfork,bugprone-unsafe-*) */
+		pid_t pid = vfork();
 
 		if (pid == 0)
 			child_exec(l); /* NOLINT(clang-analyzer-unix.Vfork) */

@@ -320,7 +320,9 @@ const struct assignee *group_worst_assignee(const struct group_facts *g)
 {
 	const struct assignee *worst = NULL;
 
-	for (const struct assignee *a = g->assignees; a < g->assignees + g->assignee_count; a++) {
+	for (size_t i = 0; i < g->assignee_count; i++) {
+		const struct assignee *a = &g->assignees[i];
+
 		if (!assignee_is_behind(a))
 			continue;
 		if (!worst || a->trend.is_growing > worst->trend.is_growing ||

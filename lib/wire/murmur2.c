@@ -19,9 +19,13 @@ uint32_t murmur2(const void *data, size_t len)
 		h ^= k;
 	}
 	switch (len) {
-	case 3: h ^= (uint32_t)p[2] << 16; __attribute__((fallthrough));
-	case 2: h ^= (uint32_t)p[1] << 8; __attribute__((fallthrough));
-	case 1: h ^= p[0]; h *= m;
+	case 3: h ^= (uint32_t)p[2] << 16; [[fallthrough]];
+	case 2: h ^= (uint32_t)p[1] << 8; [[fallthrough]];
+	case 1:
+		h ^= p[0];
+		h *= m;
+		break;
+	default: break;
 	}
 	h ^= h >> 13;
 	h *= m;

@@ -219,7 +219,7 @@ int pg_open(struct pg *pg, struct worker_task *task, const struct pg_setting *se
 
 	if (rc == 0)
 		rc = libpq_load(&pg->lib, err);
-	if (rc < 0)
+	if (rc != 0)
 		return rc;
 	pg->conn = pg_connect_start(pg->lib, settings);
 	if (!pg->conn)
