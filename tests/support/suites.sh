@@ -67,10 +67,10 @@ figures()
 		sed -E 's/^([0-9]+) passed, ([0-9]+) failed.*/\1 \2/' <<<"$line"
 		return
 	fi
-	line=$(grep -E '% tests passed, [0-9]+ tests? failed out of [0-9]+' "$1" | tail -n 1)
+	line=$(grep -E '% tests passed(, [0-9]+ tests? failed)? out of [0-9]+' "$1" | tail -n 1)
 	if [ -n "$line" ]; then
-		sed -E 's/.*, ([0-9]+) tests? failed out of ([0-9]+).*/\1 \2/' <<<"$line" |
-			{ read -r failed all; echo "$((all - failed)) $failed"; }
+		sed -E 's/.*passed(, ([0-9]+) tests? failed)? out of ([0-9]+).*/\3 \2/' <<<"$line" |
+			{ read -r all failed; echo "$((all - ${failed:-0})) ${failed:-0}"; }
 		return
 	fi
 	line=$(grep -E '^([0-9]+ [a-z]+,? )+in [0-9.]+s' "$1" | tail -n 1)
