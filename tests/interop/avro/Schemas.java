@@ -99,7 +99,7 @@ class Schemas {
             : object("'type':'fixed'", "'name':'" + name + "'", "'size':" + size,
                 size > 0 && oneIn(2) ? decimal(2 * size) : "");
         if (name.contains("."))
-            Collections.addAll(reusable, text, "'" + name + "'", "{'type':'" + name + "'}");
+            Collections.addAll(reusable, text, "'" + name + "'");
         return text;
     }
 
