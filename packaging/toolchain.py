@@ -8,6 +8,8 @@ and libraries. It has a prefix of its own, because it would find the libraries o
 Debian's Python runs this file and inputs.py, so both must work with Python 3.11.
 """
 
+import fcntl
+import os
 import shlex
 import shutil
 import sys
@@ -15,7 +17,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from inputs import HERE, cached, read_lock, toolchain_unpack
+from inputs import CACHE, HERE, cached, read_lock, toolchain_unpack
 
 TRIPLET = "x86_64-conda-linux-gnu"
 SYSTEM_FLAGS = "--sysroot=/ -idirafter /usr/include/x86_64-linux-gnu -B/usr/lib/x86_64-linux-gnu"
@@ -38,11 +40,17 @@ def main(commands: Path) -> None:
     (commands / python.name).symlink_to(python)
     for name in ("gcc-ar", "gcc-ranlib", "gcov"):
         (commands / name).symlink_to(compiler / f"{TRIPLET}-{name}")
-    gcc = shlex.quote(str(compiler / f"{TRIPLET}-gcc"))
-    (commands / "gcc").write_text(f'#!/bin/sh\nexec {gcc} {SYSTEM_FLAGS} "$@"\n')
-    (commands / "gcc").chmod(0o755)
+    gcc, wrapper = compiler / f"{TRIPLET}-gcc", commands / "gcc"
+    wrapper.write_text(f'#!/bin/sh\nexec {shlex.quote(str(gcc))} {SYSTEM_FLAGS} "$@"\n')
+    wrapper.chmod(0o755)
+    # ccache identifies a compiler by its modification time.
+    os.utime(wrapper, (gcc.stat().st_mtime, gcc.stat().st_mtime))
     (commands / "cc").symlink_to("gcc")
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]))
+    CACHE.mkdir(parents=True, exist_ok=True)
+    # Other checkouts share the cache.
+    with open(CACHE / "toolchain.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        main(Path(sys.argv[1]))

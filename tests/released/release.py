@@ -7,6 +7,7 @@ from pathlib import Path
 
 RELEASE = "5f4f15be"
 TOP = Path(__file__).resolve().parents[2]
+os.environ["PATH"] = f"{TOP}/build/toolchain:{os.environ['PATH']}"  # as in support/env.sh
 
 
 def has_history():

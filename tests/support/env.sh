@@ -33,7 +33,7 @@ at_least()
 	local found
 
 	found=$("${@:2}" 2>/dev/null | grep -Eo '[0-9]+(\.[0-9]+)*' | head -n 1)
-	[ -n "$found" ] && printf '%s\n' "$1" "$found" | sort -C -t . -k 1,1n -k 2,2n
+	[ -n "$found" ] && printf '%s\n' "$1" "$found" | sort -c -t . -k 1,1n -k 2,2n 2>/dev/null
 }
 
 # need_version NAME VERSION COMMAND...: for a tool that Debian has only in an older version.

@@ -46,6 +46,7 @@ TOP = SUPPORT.parents[1]
 CACHE = Path(os.environ.get("KAVKA_CACHE") or Path.home() / ".cache/kavka-tests")
 BUILD = Path(os.environ.get("KAVKA_BUILD") or TOP / "build/release")
 KAVKA = os.path.abspath(os.environ.get("KAVKA_BIN") or BUILD / "kavka")
+os.environ["PATH"] = f"{TOP}/build/toolchain:{os.environ['PATH']}"
 APACHE_TOOLS = SUPPORT / "apache-bin"
 HOST = "127.0.0.1"
 WAIT_S = 120
