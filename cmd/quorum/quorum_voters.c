@@ -400,9 +400,8 @@ int quorum_remove_run(struct run *run, void *data)
 		json_out_close(&j, '}');
 		print_byte('\n');
 	} else {
-		/* Two blanks: as Apache's tool has it. */
 		output_say("%s KRaft controller %d with directory id %s\n",
-			   args->dry_run ? "DRY RUN of removing " : "Removed", voter.id,
+			   args->dry_run ? "DRY RUN of removing" : "Removed", voter.id,
 			   args->directory_id);
 		if (args->unregister && rc == 0)
 			output_say("%s KRaft controller %d\n",

@@ -68,7 +68,7 @@ quorum()
 
 	run --separate-stderr quorum remove-controller -i 9 -d "$id" --dry-run
 	expect 0
-	out "DRY RUN of removing  KRaft controller 9 with directory id $id"
+	out "DRY RUN of removing KRaft controller 9 with directory id $id"
 	# This quorum's voters are fixed by its configuration.
 	run --separate-stderr quorum remove-controller -i 9 -d "$id"
 	expect 1
