@@ -807,7 +807,7 @@ is_throttled()
 		start()
 		{
 			# tail stands in for a broker with that config file.
-			(exec -a kafka-server-start.sh tail --follow=name "$1.properties" >/dev/null) &
+			(exec -a kafka-server-start.sh tail --follow=name "$PWD/$1.properties" >/dev/null) &
 			wait_for 60 grep -qzx kafka-server-start.sh /proc/$!/cmdline
 			pids+=($!)
 		}

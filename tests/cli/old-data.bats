@@ -385,7 +385,7 @@ start_0_8_0()
 	start_0_8_0
 	run -1 old copy t large --jq 'select(. > 9)'
 	out_has "another filter"
-	run -0 old copy prices prices-copy
+	run -7 old copy prices prices-copy
 	out_has "prices was compacted while the copy was behind"
 }
 

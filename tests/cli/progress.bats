@@ -413,15 +413,15 @@ add_gap()
 	wait_for 60 lacks busy old
 }
 
-@test "tombstones: a copy that has missed one warns once, and keeps its status" {
+@test "tombstones: a copy that has missed one fails once" {
 	start_compacted
 	silently kavka copy src dst --quiet
 	kavka producer src -p 0 --key gone --tombstone </dev/null
 	add_gap
 	clock +3d
 	wait_for 60 lacks gone ''
-	run -0 --separate-stderr kavka copy src dst --quiet
-	err_has "warning: src was compacted while the copy was behind"
+	run -7 --separate-stderr kavka copy src dst --quiet
+	err_has "src was compacted while the copy was behind"
 	[ "${#stderr_lines[@]}" = 1 ]
 	add_gap
 	silently kavka copy src dst --quiet
