@@ -4,7 +4,6 @@ import json
 import os
 import re
 import shlex
-import shutil
 import signal
 import socket
 import subprocess
@@ -89,7 +88,9 @@ def life_cycle(s):
     s.paste(output, "cmd/extras/lab/up.c: lab reset")
     lab.up(1)
 
-    newer = shutil.copy(KAVKA, s.directory / "newer")
+    # A child that another thread forks would inherit our descriptor, and cause ETXTBSY.
+    newer = s.directory / "newer"
+    s.execute("cp", KAVKA, newer)
     restart = newer, "lab", "restart", *lab.selection
     output = s.execute(*restart).stderr.split(": ", 1)[1]
     s.line(output, "cmd/extras/lab/up.c: lab up")

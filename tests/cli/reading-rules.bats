@@ -249,7 +249,9 @@ ALL="consumer search latest group count analyze cat wait"
 
 	limited() { (ulimit -d 100000 && k consumer "$T" --output none "$@"); }
 
-	limited --exit || skip "the program needs more data memory, as with a sanitizer"
+	! grep -qs '^KAVKA_SANITIZE:STRING=.' "${KAVKA_BIN%/*}/CMakeCache.txt" ||
+		skip "a sanitizer needs more data memory"
+	limited --exit
 	value=$(printf '%0500000d' 0)
 	for key in $(seq 120); do echo "$key:$value"; done |
 		k producer "$T" -K : --compression-codec gzip
