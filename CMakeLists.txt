@@ -14,7 +14,7 @@ option(KAVKA_TESTS "Build the tests, which need Linux" ${LINUX})
 option(KAVKA_PORTABLE "Use only the POSIX fallbacks of lib/base/os" OFF)
 option(KAVKA_FAULTS "Build deliberate faults in, for the simulator to find (lib/base/fault.h)" OFF)
 
-# conda-forge has no newer cross compiler than GCC 15 for the aarch64 release files.
+# packaging/locks/aarch64 pins GCC 15 as the cross compiler.
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 16
 	AND NOT CMAKE_CROSSCOMPILING)
 	message(FATAL_ERROR "GCC 16 or newer is needed: see docs/install.md")

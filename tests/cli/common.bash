@@ -132,6 +132,11 @@ is_portable()
 	grep -qsx KAVKA_PORTABLE:BOOL=ON "${KAVKA_BIN%/*}/CMakeCache.txt"
 }
 
+is_sanitized()
+{
+	grep -qs '^KAVKA_SANITIZE:STRING=.' "${KAVKA_BIN%/*}/CMakeCache.txt"
+}
+
 # needs_linux WHAT: the test is of something that the fallbacks cannot do.
 needs_linux()
 {

@@ -39,8 +39,7 @@ joins()
 
 needs_faketime()
 {
-	! grep -qs '^KAVKA_SANITIZE:STRING=.' "${KAVKA_BIN%/*}/CMakeCache.txt" ||
-		skip "sanitizers intercept the same functions as libfaketime"
+	! is_sanitized || skip "sanitizers intercept the same functions as libfaketime"
 }
 
 # on_day N: restarts the lab on that day of the term, and waits until its transactional ids expire.

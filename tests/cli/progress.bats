@@ -41,8 +41,7 @@ start_shifted()
 	local library=(/usr/lib/*/faketime/libfaketimeMT.so.1)
 
 	[ "$KAVKA_BROKER" = kavka ] || skip "only kavka's broker runs under libfaketime"
-	! grep -qs '^KAVKA_SANITIZE:STRING=.' "${KAVKA_BIN%/*}/CMakeCache.txt" ||
-		skip "sanitizers intercept the same functions as libfaketime"
+	! is_sanitized || skip "sanitizers intercept the same functions as libfaketime"
 	[ -f "${library[0]}" ]
 	clock +0
 	shifted=(env "LD_PRELOAD=${library[0]}" "FAKETIME_TIMESTAMP_FILE=$PWD/clock" NO_FAKE_STAT=1

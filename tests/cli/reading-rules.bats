@@ -249,8 +249,7 @@ ALL="consumer search latest group count analyze cat wait"
 
 	limited() { (ulimit -d 100000 && k consumer "$T" --output none "$@"); }
 
-	! grep -qs '^KAVKA_SANITIZE:STRING=.' "${KAVKA_BIN%/*}/CMakeCache.txt" ||
-		skip "a sanitizer needs more data memory"
+	! is_sanitized || skip "a sanitizer needs more data memory"
 	limited --exit
 	value=$(printf '%0500000d' 0)
 	for key in $(seq 120); do echo "$key:$value"; done |

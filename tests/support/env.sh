@@ -8,7 +8,7 @@
 support_dir=$(cd "${BASH_SOURCE[0]%/*}" && pwd)
 top_dir=${support_dir%/tests/support}
 
-# Empty unless tests/support/toolchain has had to install newer tools.
+# It exists only if tests/support/toolchain has had to install newer tools.
 [[ $PATH == "$top_dir/build/toolchain:"* ]] || PATH=$top_dir/build/toolchain:$PATH
 
 KAVKA_CACHE=${KAVKA_CACHE:-$HOME/.cache/kavka-tests}
