@@ -180,7 +180,7 @@ kavka_folder(broker_server broker/server kavka_broker_exporter kavka_broker_zook
 
 # ---- cmd/cli: the command framework ----------------------------------------------------------
 kavka_folder(cli cmd/cli kavka_diagnosis kavka_generator kavka_pattern kavka_range kavka_selector
-	kavka_tiered kavka_broker_zookeeper)
+	kavka_tiered kavka_transfer kavka_broker_zookeeper)
 add_custom_target(commit BYPRODUCTS ${CMAKE_BINARY_DIR}/generated/commit.h
 	COMMAND ${CMAKE_COMMAND} -DOUTPUT=${CMAKE_BINARY_DIR}/generated/commit.h
 		-P ${CMAKE_SOURCE_DIR}/cmake/commit.cmake VERBATIM)

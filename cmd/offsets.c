@@ -5,6 +5,7 @@
 #include "cmd/cli/output.h"
 #include "cmd/cli/records/place_opt.h"
 #include "cmd/cli/records/registry_opts.h"
+#include "cmd/cli/records/survey.h"
 
 #include "base/java_string.h"
 #include "base/mem.h"
@@ -67,10 +68,11 @@ static const struct opt offsets_opts[] = {
 	{"key", OPT_STRING, AT(key), .arg = "key", .flags = OPT_OWN,
 	 .summary = "Only the partition that this key goes to",
 	 .help = "Only the partition that a producer would send this key to."},
-	{"partitioner", OPT_STRING, AT(partitioner), .arg = "client", .value = "java",
+	{"partitioner", OPT_STRING, AT(partitioner), .arg = "client",
 	 .flags = OPT_OWN, .needs = "key", .complete = COMPLETE_WORDS,
 	 .words = KEY_PARTITIONER_WORDS, .summary = "java, librdkafka or sarama",
-	 .help = "Hash the key as this client does: java, librdkafka or sarama."},
+	 .help = "Hash the key as this client does: java, librdkafka or sarama; by default as "
+		 "kavka producer does."},
 	{"key-format", OPT_STRING, AT(registry.key_format), .arg = "format", .flags = OPT_OWN,
 	 .needs = "key", .complete = COMPLETE_WORDS, .words = SERDE_FORMATS,
 	 .summary = "long, hex, avro, ...",
@@ -141,8 +143,10 @@ struct wanted {
 	enum filter_syntax syntax;
 	int64_t time;
 	struct str key; /* null: none */
-	enum key_partitioner partitioner;
-	struct serde *serde; /* NULL: the key is text */
+	enum key_partitioner partitioner; /* none: that of each topic */
+	struct serde *serde;              /* NULL: the key is text */
+	bool follows_subject;             /* it is text, too, unless its topic demands a schema */
+	struct survey survey;
 };
 
 /* Apache's names and numbers; under our own name also dates and times before now. */
@@ -271,11 +275,16 @@ static int parse_key(const struct run *run, struct offsets_args *args, struct wa
 
 	if (opt_require(run, "key", err) < 0 ||
 	    opt_conflict(run, "key", "partitions topic-partitions", err) < 0 ||
-	    key_partitioner_parse(args->partitioner, &w->partitioner, err) < 0)
+	    (args->partitioner &&
+	     key_partitioner_parse(args->partitioner, &w->partitioner, err) < 0))
 		return E_USAGE;
 	if (str_is(str_of(args->registry.key_format), SERDE_AUTO))
 		return err_set(err, E_USAGE, "the format " SERDE_AUTO " is only for consuming");
 	w->key = str_of(args->key);
+	w->follows_subject =
+		survey_decides_format(&w->survey, &args->registry, &env, NULL, SERDE_KEY);
+	if (w->follows_subject)
+		args->registry.key_format = SERDE_REGISTRY;
 	args->registry.is_writing = true;
 	args->registry.schema_use = SCHEMA_LOOK_UP;
 	return serde_new(&w->serde, &args->registry, &env, NULL, err);
@@ -313,22 +322,37 @@ static void wanted_fini(struct wanted *w)
 	for (unsigned i = 0; i < w->rule_count; i++)
 		filter_free(w->rules[i].topics);
 	serde_free(w->serde);
+	survey_fini(&w->survey);
 }
 
 /* The key is serialized for each topic, because its bytes include the id of the topic's schema. */
-static int wanted_key_partition(const struct wanted *w, const struct metadata_response_topic *topic,
+static int wanted_key_partition(struct wanted *w, const struct metadata_response_topic *topic,
 				int32_t *partition, struct err *err)
 {
 	struct slice bytes = {.data = (const uint8_t *)w->key.data, .len = w->key.len};
+	struct key_placement placement = {.partitioner = w->partitioner};
+	int rc = w->serde != NULL;
 
-	if (w->serde && serde_encode(w->serde, SERDE_KEY, topic->name, &(struct serde_origin){0},
-				     w->key, &bytes, err) < 0)
-		return err->code;
-	if (bytes.len == 0 && w->partitioner == KEY_PARTITIONER_LIBRDKAFKA)
+	if (w->follows_subject)
+		rc = survey_has_schema(&w->survey, w->serde, topic->name, SERDE_KEY, err);
+	if (rc > 0)
+		rc = serde_encode(w->serde, SERDE_KEY, topic->name, &(struct serde_origin){0},
+				  w->key, &bytes, err);
+	if (rc < 0 && rc != E_INTERRUPTED && w->follows_subject) {
+		const struct err why = *err;
+
+		return err_set(err, rc, "%.*s: %s (--key-format string takes the key as text)",
+			       STR(topic->name), err_message(&why));
+	}
+	if (rc == 0 && w->partitioner == KEY_PARTITIONER_NONE)
+		rc = survey_placement(&w->survey, topic->name, &placement, err);
+	if (rc < 0)
+		return rc;
+	if (bytes.len == 0 && placement.partitioner == KEY_PARTITIONER_LIBRDKAFKA)
 		return err_set(err, E_USAGE, "librdkafka sends an empty key to any partition");
-	*partition =
-		key_partition(w->partitioner, (struct str){(const char *)bytes.data, bytes.len},
-			      topic->partitions_count);
+	*partition = key_partition(placement.partitioner,
+				   (struct str){(const char *)bytes.data, bytes.len},
+				   topic->partitions_count);
 	return 0;
 }
 
@@ -468,7 +492,7 @@ static int offsets_select_topics(struct offsets *o, const struct wanted *w, stru
 }
 
 /* The partitions of the cluster that are wanted, in print order. */
-static int offsets_select(struct offsets *o, const struct wanted *w, struct position **out,
+static int offsets_select(struct offsets *o, struct wanted *w, struct position **out,
 			  size_t *out_count, struct err *err)
 {
 	struct topic_set set;
@@ -510,7 +534,7 @@ static int offsets_select(struct offsets *o, const struct wanted *w, struct posi
 }
 
 /* Returns the exit code, or an error. */
-static int offsets_get(struct offsets *o, const struct wanted *w, struct err *err)
+static int offsets_get(struct offsets *o, struct wanted *w, struct err *err)
 {
 	static const char *const titles[] = {"TOPIC", ">PARTITION", ">OFFSET", ">TIMESTAMP"};
 	static const char *const count_titles[] = {"TOPIC", ">PARTITION", ">FIRST", ">END",
@@ -582,7 +606,7 @@ static int offsets_run(struct run *run, void *data)
 	struct offsets_args *args = data;
 	struct offsets o = {.run = run, .args = args};
 	struct connection connection;
-	struct wanted wanted = {.syntax = topic_set_syntax(run)};
+	struct wanted wanted = {.syntax = topic_set_syntax(run), .survey.arena = &run->arena};
 	struct err err = {0};
 	int rc = output_format(&args->output, &o.format, &err);
 
@@ -600,7 +624,8 @@ static int offsets_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = connect_admin(&connection, &args->cluster, &err);
 	if (rc == 0) {
-		o.client = connection.client;
+		o.client = wanted.survey.client = connection.client;
+		wanted.survey.config = connection.config;
 		rc = offsets_get(&o, &wanted, &err);
 		connect_close(&connection);
 	}

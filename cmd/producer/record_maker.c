@@ -9,7 +9,6 @@
 #include "base/utf8.h"
 #include "format/field.h"
 #include "format/line_reader.h"
-#include "schema/config.h"
 #include "schema/serde_record.h"
 
 #include <errno.h>
@@ -113,15 +112,10 @@ int record_maker_open_serde(struct record_maker *m, struct registry_args *args,
 			    const struct registry_env *env, const struct props *props,
 			    struct err *err)
 {
-	/* Another strategy does not name subjects after topics. */
-	if (m->policy->follows_topic && !args->ignores_registry &&
-	    (!args->strategy || text_starts_with_nocase(args->strategy, "TopicName")) &&
-	    config_names_registry(args, env, props, m->survey.arena)) {
-		m->follows_subject[SERDE_KEY] = !args->key_format && !args->key_schema &&
-						!args->key_schema_id && !args->key_subject;
-		m->follows_subject[SERDE_VALUE] = !args->value_format && !args->value_schema &&
-						  !args->value_schema_id && !args->value_subject;
-	}
+	for (enum serde_part part = SERDE_KEY; m->policy->follows_topic && part <= SERDE_VALUE;
+	     part++)
+		m->follows_subject[part] =
+			survey_decides_format(&m->survey, args, env, props, part);
 	if (m->follows_subject[SERDE_KEY])
 		args->key_format = SERDE_REGISTRY;
 	if (m->follows_subject[SERDE_VALUE])

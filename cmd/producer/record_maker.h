@@ -14,7 +14,7 @@
 #ifndef KAVKA_CMD_RECORD_MAKER_H
 #define KAVKA_CMD_RECORD_MAKER_H
 
-#include "cmd/producer/survey.h"
+#include "cmd/cli/records/survey.h"
 
 #include "format/digits_record.h"
 #include "format/json_record.h"

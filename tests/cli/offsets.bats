@@ -107,6 +107,22 @@ own() { timeout 60 "$KAVKA_BIN" offsets -b "$BROKER" "$@"; }
 	[ "$(own "$T" --key '' --count --json | jq -s length)" = 1 ]
 }
 
+@test "offsets --key: in a compacted topic, the partition that has the key" {
+	improvement
+	local key partition
+
+	topics --create --topic "$T" --partitions 12 --config cleanup.policy=compact
+	topics --create --topic "$T-plain" --partitions 12
+	seq -f 'key-%g:v' 200 | put "$T" -K :
+	seq -f 'key-%g:v' 200 | put "$T-plain" -K :
+	for key in key-{1,2,3}; do
+		partition=$(kav_b consumer "$T" --exit --key "$key" --format '%p')
+		[[ $(own "$T" --key "$key") == "$T:$partition":* ]]
+		[[ $(own "$T" --key "$key" --partitioner java) != "$T:$partition":* ]]
+		[ "$(own "$T-plain" --key "$key")" = "$(own "$T-plain" --key "$key" --partitioner java)" ]
+	done
+}
+
 @test "offsets --key: what selects no single partition is refused" {
 	improvement
 	topics --create --topic "$T" --partitions 2

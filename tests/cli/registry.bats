@@ -166,6 +166,12 @@ consume()
 	produce "${key[@]}" --value v
 	[[ $("$KAVKA_BIN" offsets -b "$BROKER" "$T" "${key[@]}") == "$T":*:1 ]]
 	[[ $("$KAVKA_BIN" offsets -b "$BROKER" "$T" "${key[@]:0:4}") == "$T":*:1 ]]
+	[[ $("$KAVKA_BIN" offsets -b "$BROKER" "$T" "${key[@]:0:2}") == "$T":*:1 ]]
+	run -1 "$KAVKA_BIN" offsets -b "$BROKER" "$T" --key Ann
+	out_has "--key-format string"
+	run -0 "$KAVKA_BIN" offsets -b "$BROKER" "$T" --key Ann --no-registry
+	topics --create --topic "$T-plain" --partitions 12
+	run -0 "$KAVKA_BIN" offsets -b "$BROKER" "$T-plain" --key Ann
 }
 
 @test "registry: deleting the latest version deletes only one if the request is repeated" {

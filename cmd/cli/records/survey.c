@@ -1,10 +1,12 @@
-#include "cmd/producer/survey.h"
+#include "cmd/cli/records/survey.h"
 #include "cmd/cli/records/part_format.h"
 
+#include "base/affix.h"
 #include "base/clock.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_configs.h"
 #include "client/denials.h"
+#include "schema/config.h"
 #include "transfer/log_sample.h"
 #include "transfer/retention_check.h"
 #include "wire/acl.h"
@@ -154,6 +156,22 @@ static int survey_may_be_compacted(struct survey *s, struct surveyed_topic *t, s
 }
 
 /* ---- The questions ------------------------------------------------------------------------ */
+
+bool survey_decides_format(const struct survey *s, const struct registry_args *args,
+			   const struct registry_env *env, const struct props *props,
+			   enum serde_part part)
+{
+	/* Another strategy does not name subjects after topics. */
+	if (args->ignores_registry ||
+	    (args->strategy && !text_starts_with_nocase(args->strategy, "TopicName")) ||
+	    !config_names_registry(args, env, props, s->arena))
+		return false;
+	if (part == SERDE_KEY)
+		return !args->key_format && !args->key_schema && !args->key_schema_id &&
+		       !args->key_subject;
+	return !args->value_format && !args->value_schema && !args->value_schema_id &&
+	       !args->value_subject;
+}
 
 int survey_has_schema(struct survey *s, struct serde *serde, struct str topic, enum serde_part part,
 		      struct err *err)

@@ -4,8 +4,8 @@
  * Each question is put to the registry or the cluster once for a topic, when the first record needs
  * the answer. The first two depend on one sample of the topic's newest records. No request is sent
  * that Metadata reports as unauthorized; a topic that cannot be read has an empty sample. */
-#ifndef KAVKA_CMD_PRODUCER_SURVEY_H
-#define KAVKA_CMD_PRODUCER_SURVEY_H
+#ifndef KAVKA_CMD_CLI_RECORDS_SURVEY_H
+#define KAVKA_CMD_CLI_RECORDS_SURVEY_H
 
 #include "base/map.h"
 #include "client/producer/key_partition.h"
@@ -28,6 +28,12 @@ struct survey {
 };
 
 void survey_fini(struct survey *s);
+
+/* Whether a registry is configured, and `args` leave this part's format to the topic. Its format is
+ * then SERDE_REGISTRY wherever survey_has_schema() holds. `props` may be NULL. */
+bool survey_decides_format(const struct survey *s, const struct registry_args *args,
+			   const struct registry_env *env, const struct props *props,
+			   enum serde_part part);
 
 /* 1 if this part of the topic's records is to be serialized, by the rule of part_format.h; 0 if
  * not; E_INTERRUPTED, or the error of the registry. */
