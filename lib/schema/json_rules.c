@@ -18,7 +18,7 @@ struct compiler {
 	struct map known; /* of struct rule, by the address of its JSON */
 	struct rule *pending;
 	const struct json_node *json, *resource; /* of the rule at hand */
-	bool ignores_ref_siblings;               /* up to draft 7 */
+	bool is_before_2019;                     /* up to draft 7 */
 };
 
 static const struct json_node *keyword(const struct compiler *c, const char *name)
@@ -195,19 +195,27 @@ static const pcre2_code *pattern_compile(struct compiler *c, struct str regex)
 
 /* ---- Containers --------------------------------------------------------------------------- */
 
+/* It is not followed, so it counts as evaluating everything. */
+static bool has_dynamic_ref(const struct compiler *c)
+{
+	return keyword(c, "$dynamicRef") || keyword(c, "$recursiveRef");
+}
+
 /* Before 2020-12, a tuple is an array in "items", and "additionalItems" describes the rest. */
 static const struct array_rule *array_compile(struct compiler *c)
 {
 	const struct json_node *items = keyword(c, "items");
 	const bool is_tuple = json_node_is(items, JSON_ARRAY);
+	const struct json_node *rest = is_tuple ? keyword(c, "additionalItems") : items;
 	const struct array_rule rule = {
 		.tuple = rule_list_of(c, is_tuple ? items : keyword(c, "prefixItems")),
-		.rest = rule_of(c, is_tuple ? keyword(c, "additionalItems") : items),
+		.rest = rule_of(c, rest),
 		.contains = rule_of(c, keyword(c, "contains")),
 		.items = range_of(c, "minItems", "maxItems"),
 		.contained = {count_of(keyword(c, "minContains"), 1),
 			      count_of(keyword(c, "maxContains"), SIZE_MAX)},
 		.is_set = json_node_is(keyword(c, "uniqueItems"), JSON_TRUE),
+		.has_rest = rest || has_dynamic_ref(c),
 		.has_contains = keyword(c, "contains") != NULL};
 
 	return arena_memdup(c->arena, &rule, sizeof(rule));
@@ -262,7 +270,9 @@ static const struct object_rule *object_compile(struct compiler *c)
 						keyword(c, "dependentRequired"),
 						keyword(c, "dependentSchemas")};
 	const struct json_node *patterns = keyword(c, "patternProperties");
-	struct object_rule rule = {.additional = rule_of(c, keyword(c, "additionalProperties")),
+	const struct json_node *additional = keyword(c, "additionalProperties");
+	struct object_rule rule = {.additional = rule_of(c, additional),
+				   .has_additional = additional || has_dynamic_ref(c),
 				   .names = rule_of(c, keyword(c, "propertyNames")),
 				   .members = range_of(c, "minProperties", "maxProperties")};
 
@@ -301,6 +311,24 @@ static const struct combination_rule *combination_compile(struct compiler *c)
 	return arena_memdup(c->arena, &rule, sizeof(rule));
 }
 
+static const struct unevaluated_rule *unevaluated_compile(struct compiler *c)
+{
+	const struct json_node *properties = keyword(c, "unevaluatedProperties");
+	const struct json_node *items = keyword(c, "unevaluatedItems");
+
+	if (c->is_before_2019 || (!properties && !items))
+		return NULL;
+
+	struct unevaluated_rule rule = {.properties = rule_of(c, properties),
+					.items = rule_of(c, items)};
+
+	if (properties)
+		rule.types |= TYPE_BIT(JSON_OBJECT);
+	if (items)
+		rule.types |= TYPE_BIT(JSON_ARRAY);
+	return arena_memdup(c->arena, &rule, sizeof(rule));
+}
+
 static void rule_compile(struct compiler *c, struct rule *rule)
 {
 	const struct json_node *resource = rule->resource;
@@ -308,7 +336,7 @@ static void rule_compile(struct compiler *c, struct rule *rule)
 		json_schema_follow(c->schema, c->arena, rule->json, &resource);
 
 	rule->target = rule_within(c, target, resource);
-	if (target && c->ignores_ref_siblings)
+	if (target && c->is_before_2019)
 		return;
 	c->json = rule->json;
 	c->resource = json_schema_resource(rule->json, rule->resource);
@@ -328,6 +356,7 @@ static void rule_compile(struct compiler *c, struct rule *rule)
 	if (rule->types & TYPE_BIT(JSON_OBJECT))
 		rule->object = object_compile(c);
 	rule->combination = combination_compile(c);
+	rule->unevaluated = unevaluated_compile(c);
 }
 
 void json_rules_compile(struct json_rules *rules, const struct json_schema *s)
@@ -337,7 +366,7 @@ void json_rules_compile(struct json_rules *rules, const struct json_schema *s)
 	struct compiler c = {.schema = s,
 			     .rules = rules,
 			     .arena = &rules->arena,
-			     .ignores_ref_siblings = draft && strstr(draft, "/draft-0")};
+			     .is_before_2019 = draft && strstr(draft, "/draft-0")};
 
 	arena_init(&rules->arena);
 	arena_init(&rules->scratch);

@@ -41,7 +41,7 @@ struct array_rule {
 	struct rule_list tuple;
 	const struct rule *rest, *contains;
 	struct count_range items, contained;
-	bool is_set, has_contains;
+	bool is_set, has_rest, has_contains;
 };
 
 /* A name that "properties" or "required" has. */
@@ -70,7 +70,7 @@ struct object_rule {
 	size_t property_count, pattern_count, dependency_count;
 	const struct rule *additional, *names;
 	uint64_t required_bits;
-	bool has_unmarked_required;
+	bool has_additional, has_unmarked_required;
 	struct count_range members;
 };
 
@@ -78,6 +78,12 @@ struct combination_rule {
 	struct rule_list all, any, one; /* without `items`, the keyword is absent */
 	const struct rule *negated, *condition, *then, *otherwise;
 	bool has_negated, has_condition;
+};
+
+/* For the members and items that neither this rule nor a subschema that fits has evaluated. */
+struct unevaluated_rule {
+	const struct rule *properties, *items;
+	unsigned types; /* of the values that one of the two keywords applies to */
 };
 
 struct rule {
@@ -94,6 +100,7 @@ struct rule {
 	const struct array_rule *array;
 	const struct object_rule *object;
 	const struct combination_rule *combination;
+	const struct unevaluated_rule *unevaluated;
 };
 
 /* Begins zeroed, and is filled in by the first validation. */

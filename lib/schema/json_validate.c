@@ -2,9 +2,11 @@
  * only tried, as those of "anyOf", are checked without an `err`. */
 #include "schema/json_validate.h"
 
+#include "base/mem.h"
 #include "base/utf8.h"
 #include "schema/json_schema_int.h"
 
+#include <limits.h>
 #include <stdlib.h>
 
 /* References can form a cycle, or make the work exponential in the size of the schema. */
@@ -12,8 +14,15 @@
 #define STEPS_MAX 10000000
 #define EXCERPT_BYTES_MAX 200
 
+/* Which children of a value have been evaluated, while an "unevaluated" keyword waits for that. */
+struct evaluation {
+	const struct json_node *value; /* NULL: none waits */
+	bool *is_evaluated;            /* by the child's index */
+};
+
 struct validator {
 	struct json_rules *rules;
+	struct evaluation evaluation;
 	unsigned depth, step_count;
 };
 
@@ -52,11 +61,25 @@ static int violation(const struct rule *rule, const char *keyword, struct err *e
 	return E_MALFORMED;
 }
 
-/* 1 if the value fits, 0 if not, or E_TOO_LARGE. */
+static void mark_evaluated(struct validator *v, const struct json_node *parent, size_t index)
+{
+	if (parent == v->evaluation.value)
+		v->evaluation.is_evaluated[index] = true;
+}
+
+/* 1 if the value fits, 0 if not, or E_TOO_LARGE. A rule that does not fit evaluates nothing. */
 static int fits(struct validator *v, const struct rule *rule, const struct json_node *value)
 {
+	bool *before = NULL;
+
+	if (value == v->evaluation.value)
+		before = xmemdup(v->evaluation.is_evaluated, value->count);
+
 	int rc = check(v, rule, value, NULL);
 
+	if (before && rc < 0)
+		memcpy(v->evaluation.is_evaluated, before, value->count);
+	free(before);
 	if (rc == E_MALFORMED)
 		return 0;
 	return rc < 0 ? rc : 1;
@@ -167,14 +190,17 @@ static int check_string(struct validator *v, const struct rule *rule, struct str
 static int check_contains(struct validator *v, const struct rule *rule,
 			  const struct json_node *array, struct err *err)
 {
-	size_t count = 0;
+	size_t count = 0, i = 0;
 
 	JSON_FOREACH_ELEMENT (element, array) {
 		int rc = fits(v, rule->array->contains, element);
 
 		if (rc < 0)
 			return rc;
+		if (rc > 0)
+			mark_evaluated(v, array, i);
 		count += (size_t)rc;
+		i++;
 	}
 
 	const bool has_min = count == 0 && json_node_get(rule->json, "minContains");
@@ -214,6 +240,8 @@ static int check_array(struct validator *v, const struct rule *rule, const struc
 		rc = check(v, i < a->tuple.count ? a->tuple.items[i] : a->rest, element, err);
 		if (rc < 0)
 			return err_add(err, rc, "item %zu", i);
+		if (i < a->tuple.count || a->has_rest)
+			mark_evaluated(v, array, i);
 		i++;
 	}
 	if (a->is_set && array->count > 1 && has_duplicates(v, array))
@@ -253,7 +281,7 @@ static const struct property_rule *property_find(const struct object_rule *o, st
 	return NULL;
 }
 
-/* `known` may be NULL. */
+/* As a check, but 1 if a keyword has evaluated the member. `known` may be NULL. */
 static int check_member(struct validator *v, const struct object_rule *o,
 			const struct property_rule *known, const struct json_node *member,
 			struct err *err)
@@ -276,7 +304,9 @@ static int check_member(struct validator *v, const struct object_rule *o,
 	}
 	if (rc == 0 && is_additional)
 		rc = check(v, o->additional, member, err);
-	return rc < 0 ? err_add(err, rc, "%s", member->key.data) : 0;
+	if (rc < 0)
+		return err_add(err, rc, "%s", member->key.data);
+	return !is_additional || o->has_additional;
 }
 
 static int check_object(struct validator *v, const struct rule *rule,
@@ -284,16 +314,20 @@ static int check_object(struct validator *v, const struct rule *rule,
 {
 	const struct object_rule *o = rule->object;
 	uint64_t found_bits = 0;
+	size_t index = 0;
 	int rc = 0;
 
 	for (const struct json_node *member = object->first; member; member = member->next) {
 		const struct property_rule *known = property_find(o, member->key);
+		const int evaluated = check_member(v, o, known, member, err);
 
-		rc = check_member(v, o, known, member, err);
-		if (rc < 0)
-			return rc;
+		if (evaluated < 0)
+			return evaluated;
+		if (evaluated)
+			mark_evaluated(v, object, index);
 		if (known)
 			found_bits |= known->required_bit;
+		index++;
 	}
 	if (found_bits != o->required_bits || o->has_unmarked_required)
 		rc = check_required(json_node_get(rule->json, "required"), object, err);
@@ -334,9 +368,11 @@ static int check_combination(struct validator *v, const struct rule *rule,
 			     const struct json_node *value, struct err *err)
 {
 	const struct combination_rule *c = rule->combination;
-	int rc = c->any.items ? count_fitting(v, c->any, 1, value) : 1;
+	/* Every branch that fits evaluates children, not only the first. */
+	const int enough = value == v->evaluation.value ? INT_MAX : 1;
+	int rc = c->any.items ? count_fitting(v, c->any, enough, value) : 1;
 
-	if (rc != 1)
+	if (rc < 1)
 		return rc < 0 ? rc : violation(rule, "anyOf", err);
 	rc = c->one.items ? count_fitting(v, c->one, 2, value) : 1;
 	if (rc != 1)
@@ -357,8 +393,10 @@ static int check_combination(struct validator *v, const struct rule *rule,
 static int check_keywords(struct validator *v, const struct rule *rule,
 			  const struct json_node *value, struct err *err)
 {
-	int rc = 0;
+	int rc = rule->target ? check(v, rule->target, value, err) : 0;
 
+	if (rc < 0)
+		return rc;
 	if (!has_type(value, rule->types)) {
 		if (rule->json->type == JSON_FALSE)
 			return err_set(err, E_MALFORMED, "is not allowed");
@@ -379,6 +417,37 @@ static int check_keywords(struct validator *v, const struct rule *rule,
 	return rc == 0 && rule->combination ? check_combination(v, rule, value, err) : rc;
 }
 
+/* Checks the other keywords, and then the children that they have left. The value is not empty. */
+static int check_unevaluated(struct validator *v, const struct rule *rule,
+			     const struct json_node *value, struct err *err)
+{
+	const struct evaluation outer = v->evaluation;
+	bool *is_evaluated = xcalloc(value->count, sizeof(*is_evaluated));
+
+	v->evaluation = (struct evaluation){value, is_evaluated};
+
+	int rc = check_keywords(v, rule, value, err);
+	const struct json_node *child = value->first;
+
+	v->evaluation = outer;
+	for (size_t i = 0; rc == 0 && child; i++, child = child->next) {
+		mark_evaluated(v, value, i);
+		if (is_evaluated[i])
+			continue;
+		if (value->type == JSON_OBJECT) {
+			rc = check(v, rule->unevaluated->properties, child, err);
+			if (rc < 0)
+				rc = err_add(err, rc, "%s", child->key.data);
+		} else {
+			rc = check(v, rule->unevaluated->items, child, err);
+			if (rc < 0)
+				rc = err_add(err, rc, "item %zu", i);
+		}
+	}
+	free(is_evaluated);
+	return rc;
+}
+
 static int check(struct validator *v, const struct rule *rule, const struct json_node *value,
 		 struct err *err)
 {
@@ -388,9 +457,11 @@ static int check(struct validator *v, const struct rule *rule, const struct json
 		return 0;
 	v->depth++;
 
-	int rc = rule->target ? check(v, rule->target, value, err) : 0;
+	int rc;
 
-	if (rc == 0)
+	if (rule->unevaluated && (rule->unevaluated->types & TYPE_BIT(value->type)) && value->first)
+		rc = check_unevaluated(v, rule, value, err);
+	else
 		rc = check_keywords(v, rule, value, err);
 	v->depth--;
 	return rc;

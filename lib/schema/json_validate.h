@@ -1,8 +1,8 @@
 /* Validation of a value against a JSON Schema (drafts 4 to 2020-12).
  *
- * "format" is an annotation, as the specification has it by default. "unevaluatedProperties",
- * "unevaluatedItems", dynamic references and patterns that PCRE2 cannot compile accept everything.
- * Numbers are compared exactly. Of members with the same key, each must fit.
+ * "format" is an annotation, as the specification has it by default. Dynamic references and
+ * patterns that PCRE2 cannot compile accept everything. Numbers are compared exactly. Of members
+ * with the same key, each must fit.
  *
  * The schema is compiled by the first call and keeps scratch memory, so calls with one schema must
  * not be concurrent. */

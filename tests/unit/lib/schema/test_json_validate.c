@@ -81,6 +81,28 @@ static void each_keyword_accepts_and_refuses(UNUSED void **state)
 		{"{'oneOf':[{'minimum':1},{'maximum':2}]}", "3", "2"},
 		{"{'not':{'type':'null'}}", "0", "null"},
 		{"{'if':{'minimum':5},'then':{'const':7},'else':true}", "4", "6"},
+		{"{'allOf':[{'properties':{'a':true}}],'unevaluatedProperties':false}", "{'a':1}",
+		 "{'a':1,'b':1}"},
+		{"{'anyOf':[true,{'properties':{'a':true,'b':{'const':1}}}],"
+		 "'unevaluatedProperties':false}",
+		 "{'a':1,'b':1}", "{'a':1,'b':2}"},
+		{"{'if':{'properties':{'a':true},'required':['b']},'properties':{'b':true},"
+		 "'unevaluatedProperties':false}",
+		 "{'a':1,'b':1}", "{'a':1}"},
+		{"{'properties':{'a':{'properties':{'b':true}}},'unevaluatedProperties':false}",
+		 "{'a':{'c':1}}", "{'a':{'a':1,'b':1},'b':1}"},
+		{"{'allOf':[{'unevaluatedProperties':{'const':1}}],'unevaluatedProperties':false}",
+		 "{'a':1}", "{'a':2}"},
+		{"{'properties':{'a':true},'allOf':[{'unevaluatedProperties':false}]}", "{}",
+		 "{'a':1}"},
+		{"{'$ref':'#/$defs/t','$defs':{'t':{'prefixItems':[true]}},'contains':{'const':7},"
+		 "'unevaluatedItems':false}",
+		 "[1,7]", "[1,7,2]"},
+		{"{'allOf':[{'items':true}],'unevaluatedItems':false,'maxItems':1}", "[1]",
+		 "[1,2]"},
+		{"{'$schema':'http://json-schema.org/draft-07/schema#','maxProperties':1,"
+		 "'unevaluatedProperties':false}",
+		 "{'a':1}", "{'a':1,'b':1}"},
 		{"{'items':{'$ref':'#'},'type':'array'}", "[[[]]]", "[[1]]"},
 		{"{'$ref':'money.json','maximum':1}", "0", "2"},
 		{"{'$schema':'http://json-schema.org/draft-07/schema#','$ref':'money.json',"
