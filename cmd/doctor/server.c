@@ -228,9 +228,14 @@ static bool check_certificate(struct server *s, const struct tls_peer *peer)
 	const struct tls_cert *c = peer->certs;
 
 	if (!peer->is_trusted) {
-		finding(d, SEVERITY_FAIL, "tls", s->name,
-			"put the certificate of its issuer into ssl.truststore.location (of "
-			"ssl.truststore.type PEM, for instance)",
+		const char *remedy = "put the certificate of its issuer into "
+				     "ssl.truststore.location (of ssl.truststore.type PEM, for "
+				     "instance)";
+
+		if (peer->fails_crl)
+			remedy = "ssl.crl.location needs the issuer's current list, and the broker "
+				 "a certificate that is not on it";
+		finding(d, SEVERITY_FAIL, "tls", s->name, remedy,
 			"the certificate is not trusted: %s (issued by %s)", peer->distrust,
 			c ? c->issuer : "nobody");
 		is_good = false;

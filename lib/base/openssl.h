@@ -68,7 +68,7 @@
 	X(X509_STORE_new) X(X509_STORE_free) X(X509_STORE_CTX_get0_cert) \
 	X(X509_STORE_CTX_get0_param) X(X509_STORE_CTX_get0_untrusted) \
 	X(X509_STORE_CTX_set_error) X(X509_VERIFY_PARAM_set1) X(X509_STORE_CTX_get0_chain) \
-	X(X509_cmp)
+	X(X509_cmp) X(X509_LOOKUP_file) X(X509_STORE_add_lookup) X(X509_load_crl_file)
 #define SSL_FUNCTIONS(X) \
 	X(OPENSSL_cipher_name) X(SSL_CIPHER_get_name) \
 	X(SSL_CTX_ctrl) X(SSL_CTX_free) X(SSL_CTX_get_cert_store) X(SSL_CTX_new) \
@@ -297,6 +297,9 @@ const struct openssl *openssl_get(void);
 #define X509_VERIFY_PARAM_set1 (openssl_get()->X509_VERIFY_PARAM_set1)
 #define X509_STORE_CTX_get0_chain (openssl_get()->X509_STORE_CTX_get0_chain)
 #define X509_cmp (openssl_get()->X509_cmp)
+#define X509_LOOKUP_file (openssl_get()->X509_LOOKUP_file)
+#define X509_STORE_add_lookup (openssl_get()->X509_STORE_add_lookup)
+#define X509_load_crl_file (openssl_get()->X509_load_crl_file)
 #define SSL_CTX_set_cert_verify_callback (openssl_get()->SSL_CTX_set_cert_verify_callback)
 #define SSL_add1_host (openssl_get()->SSL_add1_host)
 #define SSL_certs_clear (openssl_get()->SSL_certs_clear)

@@ -108,6 +108,7 @@ static struct tls_options client_tls_options(const void *config)
 		.truststore_location = client_config_str(cfg, CC_SSL_TRUSTSTORE_LOCATION),
 		.truststore_password = client_config_str(cfg, CC_SSL_TRUSTSTORE_PASSWORD),
 		.truststore_certificates = client_config_str(cfg, CC_SSL_TRUSTSTORE_CERTIFICATES),
+		.crl_location = client_config_str(cfg, CC_SSL_CRL_LOCATION),
 		.protocol = client_config_str(cfg, CC_SSL_PROTOCOL),
 		.enabled_protocols = client_config_str(cfg, CC_SSL_ENABLED_PROTOCOLS),
 		.cipher_suites = client_config_str(cfg, CC_SSL_CIPHER_SUITES),

@@ -16,6 +16,7 @@
 
 static int context_keys(struct tls_context *ctx, const struct tls_options *o, struct err *err);
 static int context_trust(struct tls_context *ctx, const struct tls_options *o, struct err *err);
+static int context_revocations(struct tls_context *ctx, const char *path, struct err *err);
 static int context_protocols(struct tls_context *ctx, const struct tls_options *o, struct err *err);
 
 int tls_error(struct err *err, int code, const char *what)
@@ -64,6 +65,8 @@ int tls_context_new(struct tls_context **out, const struct tls_options *o, struc
 		rc = context_keys(ctx, o, err);
 	if (rc == 0)
 		rc = context_trust(ctx, o, err);
+	if (rc == 0 && o->crl_location && *o->crl_location)
+		rc = context_revocations(ctx, o->crl_location, err);
 	if (rc < 0)
 		goto fail;
 	if (o->is_server ? o->client_auth == TLS_CLIENT_AUTH_NONE : o->accepts_any_server)
@@ -319,4 +322,20 @@ static int context_trust(struct tls_context *ctx, const struct tls_options *o, s
 	if (rc == 0 && !o->is_server && sk_X509_num(store->trusted) == 0)
 		tls_trust_system(ctx->ssl_ctx);
 	return rc;
+}
+
+/* As in librdkafka, only the peer's own certificate is checked, and it fails without a current list
+ * from its issuer. */
+static int context_revocations(struct tls_context *ctx, const char *path, struct err *err)
+{
+	X509_STORE *anchors = SSL_CTX_get_cert_store(ctx->ssl_ctx);
+	X509_LOOKUP *file = X509_STORE_add_lookup(anchors, X509_LOOKUP_file());
+
+	if (!file || X509_load_crl_file(file, path, X509_FILETYPE_PEM) <= 0) {
+		ERR_clear_error();
+		return err_set(err, E_INVALID,
+			       "ssl.crl.location: cannot read a PEM revocation list from %s", path);
+	}
+	X509_STORE_set_flags(anchors, X509_V_FLAG_CRL_CHECK);
+	return 0;
 }

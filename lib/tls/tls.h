@@ -29,6 +29,7 @@ struct tls_options {
 	const char *truststore_type;
 	const char *truststore_location, *truststore_password;
 	const char *truststore_certificates;			/* PEM text */
+	const char *crl_location;	/* PEM file with the list of the peer's issuer */
 	const struct tls_context *trust_of;	/* copy its truststore instead of reading one */
 	const char *protocol;			/* "TLSv1.3", "TLSv1.2" */
 	const char *enabled_protocols;		/* list with commas */
@@ -113,6 +114,7 @@ struct tls_peer {
 	const char *protocol, *cipher;	/* "TLSv1.3", "TLS_AES_256_GCM_SHA384" */
 	bool is_trusted;		/* as the context would have it, but for name and dates */
 	const char *distrust;		/* why not */
+	bool fails_crl;			/* the cause is revocation, or the list itself */
 	bool has_name;			/* the first certificate is for the name asked for */
 	struct tls_cert *certs;		/* as the peer sent them: its own first */
 	size_t cert_count;

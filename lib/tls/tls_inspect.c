@@ -75,22 +75,37 @@ const char *tls_verify_text(long result, STACK_OF(X509) * chain)
 	return X509_verify_cert_error_string(result);
 }
 
-/* Trust alone: dates and names are told apart from it. */
-static void inspect_trust(struct tls_context *tls, X509 *cert, STACK_OF(X509) * chain,
-			  struct tls_peer *out)
+static int inspect_verify(struct tls_context *tls, X509 *cert, STACK_OF(X509) * chain,
+			  unsigned long flags)
 {
 	X509_STORE_CTX *ctx = X509_STORE_CTX_new();
+	int result = X509_V_ERR_UNSPECIFIED;
 
-	out->distrust = "cannot be checked";
 	if (ctx && X509_STORE_CTX_init(ctx, SSL_CTX_get_cert_store(tls->ssl_ctx), cert,
 				       chain) == 1) {
 		X509_STORE_CTX_set_default(ctx, "ssl_server");
-		X509_STORE_CTX_set_flags(ctx,
-					 X509_V_FLAG_NO_CHECK_TIME | X509_V_FLAG_PARTIAL_CHAIN);
-		out->is_trusted = X509_verify_cert(ctx) == 1;
-		out->distrust = tls_verify_text(X509_STORE_CTX_get_error(ctx), chain);
+		X509_STORE_CTX_set_flags(ctx, flags | X509_V_FLAG_PARTIAL_CHAIN);
+		result = tls_verify_result(ctx);
 	}
 	X509_STORE_CTX_free(ctx);
+	return result;
+}
+
+/* Trust alone: the certificates' dates and names are told apart from it, but not a CRL's dates. */
+static void inspect_trust(struct tls_context *tls, X509 *cert, STACK_OF(X509) * chain,
+			  struct tls_peer *out)
+{
+	int result = inspect_verify(tls, cert, chain, 0);
+
+	out->fails_crl = result == X509_V_ERR_CERT_REVOKED ||
+			 result == X509_V_ERR_UNABLE_TO_GET_CRL ||
+			 result == X509_V_ERR_CRL_SIGNATURE_FAILURE ||
+			 result == X509_V_ERR_CRL_NOT_YET_VALID ||
+			 result == X509_V_ERR_CRL_HAS_EXPIRED;
+	if (!out->fails_crl)
+		result = inspect_verify(tls, cert, chain, X509_V_FLAG_NO_CHECK_TIME);
+	out->is_trusted = result == X509_V_OK;
+	out->distrust = tls_verify_text(result, chain);
 }
 
 static struct tls_cert cert_inspect(const X509 *cert, struct arena *arena)

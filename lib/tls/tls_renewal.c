@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-#define STORE_FILE_COUNT 3
+#define STORE_FILE_COUNT 4
 
 struct store_version {
 	struct file_version files[STORE_FILE_COUNT];
@@ -37,7 +37,7 @@ struct tls_pem_renewal {
 static bool store_version_read(const struct tls_options *o, struct store_version *out)
 {
 	const char *const paths[STORE_FILE_COUNT] = {o->keystore_location, o->key_location,
-						     o->truststore_location};
+						     o->truststore_location, o->crl_location};
 
 	*out = (struct store_version){0};
 	for (size_t i = 0; i < STORE_FILE_COUNT; i++) {

@@ -1,6 +1,6 @@
 /* A client's context that follows its files, so that a process can outlive its certificate.
  *
- * Each new session reloads the keystore, key and truststore if one of these files has changed.
+ * Each new session reloads the keystore, key, truststore and CRL if one of the files has changed.
  * While they are missing or unusable, as between the writes of a key and its certificate, sessions
  * use what was loaded last. Open sessions are not affected. */
 #ifndef KAVKA_TLS_TLS_RENEWAL_H

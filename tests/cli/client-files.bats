@@ -155,8 +155,28 @@ connects()
 	connects --command-config mixed
 }
 
+@test "client files: a certificate on the revocation list is refused" {
+	local ca=(openssl ca -config ca.cnf -cert cert.pem -keyfile key.pem -md sha256 -crldays 1)
+
+	printf '%s\n' '[ca]' default_ca=own '[own]' database=index >ca.cnf
+	: >index
+	echo ssl.crl.location=crl.pem >>client.conf
+	run ! "$KAVKA_BIN" topics list --command-config client.conf
+	out_has "cannot read a PEM revocation list from crl.pem"
+	"${ca[@]}" -gencrl -out crl.pem
+	connects --command-config client.conf
+	"${ca[@]}" -gencrl -crl_lastupdate 20200101000000Z -crl_nextupdate 20200102000000Z -out crl.pem
+	run ! "$KAVKA_BIN" doctor --command-config client.conf
+	out_has "CRL has expired"
+	out_has "ssl.crl.location needs"
+	"${ca[@]}" -revoke cert.pem
+	"${ca[@]}" -gencrl -out crl.pem
+	run ! "$KAVKA_BIN" topics list --command-config client.conf
+	out_has "certificate revoked"
+}
+
 @test "client files: librdkafka's unsupported security keys are named" {
-	local keys=(ssl.{crl.location,curves.list,sigalgs.list,providers,engine.{location,id},ca.certificate.stores}
+	local keys=(ssl.{curves.list,sigalgs.list,providers,engine.{location,id},ca.certificate.stores}
 		sasl.oauthbearer.metadata.authentication.type)
 
 	printf '%s=x\n' "${keys[@]}" sasl.oauthbearer.config >>client.conf

@@ -68,7 +68,6 @@ static const struct translation {
 static const struct {
 	const char *key, *advice;
 } unsupported[] = {
-	{"ssl.crl.location", "revocation is not checked"},
 	{"ssl.curves.list", "set Groups in the file of $OPENSSL_CONF"},
 	{"ssl.sigalgs.list", "set SignatureAlgorithms in the file of $OPENSSL_CONF"},
 	{"ssl.providers", "activate them in the file of $OPENSSL_CONF"},
