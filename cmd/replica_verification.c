@@ -7,10 +7,12 @@
  * compared batch, or after the records that a replica has only in tiered storage. */
 #include "cmd/cli/admin/topic_set.h"
 #include "cmd/cli/connection/connect.h"
+#include "cmd/cli/output.h"
 #include "cmd/cli/process/signals.h"
 
 #include "base/clock.h"
 #include "base/order.h"
+#include "base/text_list.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_configs.h"
 #include "client/denials.h"
@@ -232,6 +234,7 @@ static int drop_compacted(const struct verification *v, struct metadata_response
 					   .keys = &STR_LIT("cleanup.policy"),
 					   .key_count = 1};
 	struct describe_configs_response_result *results;
+	struct text_list skipped = text_list_of(a, ", ");
 	int rc;
 
 	for (size_t i = 0; i < count; i++)
@@ -242,9 +245,13 @@ static int drop_compacted(const struct verification *v, struct metadata_response
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		struct str policy = admin_configs_value(&results[i], *query.keys);
 
-		if (policy.data && memmem(policy.data, policy.len, "compact", 7))
-			metadata->topics[i].partitions_count = 0;
+		if (!policy.data || !memmem(policy.data, policy.len, "compact", 7))
+			continue;
+		metadata->topics[i].partitions_count = 0;
+		text_list_add(&skipped, "%.*s", STR(names[i]));
 	}
+	if (skipped.count > 0)
+		output_note(v->run, "compacted topics are not compared: %s", skipped.text);
 	return rc;
 }
 

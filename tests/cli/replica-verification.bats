@@ -60,3 +60,14 @@ has_reported()
 	expect 0
 	out "1 partitions are compared: all replicas are alike"
 }
+
+@test "replica-verification: --once names the compacted topics that it skips" {
+	improvement
+	topics --create --topic "$T"
+	topics --create --topic "$T-table" --config cleanup.policy=compact
+	run -0 --separate-stderr kav_b replica-verification --once --topics-include "$T.*"
+	out "1 partitions are compared: all replicas are alike"
+	err "kavka replica-verification: compacted topics are not compared: $T-table"
+	run -0 --separate-stderr kav_b replica-verification --once --topics-include "$T"
+	err ""
+}
