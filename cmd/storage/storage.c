@@ -4,7 +4,6 @@
 
 #include "base/env.h"
 #include "base/home.h"
-#include "base/warning.h"
 #include "base/uuid.h"
 #include "config/config.h"
 #include "config/config_exposure.h"
@@ -16,11 +15,12 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 struct storage_args {
 	const char *config, *cluster_id, *release_version, *initial_controllers;
 	struct opt_list scram, features;
-	bool ignore_formatted, standalone, no_initial_controllers;
+	bool ignore_formatted, standalone, no_initial_controllers, force;
 };
 
 #define AT(field) offsetof(struct storage_args, field)
@@ -58,6 +58,9 @@ static const struct opt format_opts[] = {
 	 .brief = 'I',
 	 .summary = "The initial voters",
 	 .help = "The initial voters, as a comma-separated list of id@host:port:directory-id."},
+	{"force", OPT_FLAG, AT(force), .flags = OPT_OWN,
+	 .summary = "Create a quorum beside running controllers",
+	 .help = "Create a new quorum although one of the listed controllers is running."},
 	OPT_END,
 };
 
@@ -155,6 +158,16 @@ static int storage_load_kraft(const char *path, struct config **config, struct e
 	return rc;
 }
 
+/* Whether a controller advertises this address. */
+static bool storage_is_own(const struct config *config, const struct quorum_voter *address)
+{
+	size_t count;
+	const char *name = config_list(config, CONFIG_CONTROLLER_LISTENER_NAMES, &count)[0];
+	const struct listener *own = config_advertised_controller(config, name);
+
+	return own && own->port == address->port && strcmp(own->host, address->host) == 0;
+}
+
 /* Kafka 3 formats a single node without --standalone, Kafka 4 with it, and each refuses the other's
  * file. Courses mix them up, so the flag follows the file where both can only mean the same. */
 static bool storage_is_standalone(const struct storage_args *args, const struct config *config)
@@ -169,30 +182,31 @@ static bool storage_is_standalone(const struct storage_args *args, const struct 
 	if (voters && *voters)
 		return args->standalone && quorum->id != config_node_id(config);
 	/* Elsewhere than on localhost, this may be a voter that has lost its disk. */
-	const char *name = config_list(config, CONFIG_CONTROLLER_LISTENER_NAMES, &count)[0];
-	const struct listener *own = config_advertised_controller(config, name);
-
-	return args->standalone || (own && own->port == quorum->port &&
-				    strcmp(own->host, "localhost") == 0 &&
-				    strcmp(quorum->host, "localhost") == 0);
+	return args->standalone ||
+	       (storage_is_own(config, quorum) && strcmp(quorum->host, "localhost") == 0);
 }
 
-/* Only a warning: the other controllers of a new cluster may be waiting for this one. */
-static void storage_warn_of_second_quorum(const struct config *config)
+/* A running controller may belong to a working quorum, or wait for the first voter of a new one.
+ * A node that is formatted already is left to storage_format(), which says so. */
+static int storage_check_second_quorum(struct arena *arena, const struct config *config,
+				       struct err *err)
 {
+	const char *dir = config_metadata_log_dir(config);
 	size_t count;
 	const struct quorum_voter *quorum = config_quorum(config, &count);
 
-	for (size_t i = 0; count > 1 && i < count; i++) {
-		if (!controller_is_running(quorum[i].host, quorum[i].port))
-			continue;
-		warning(WARN_EVENT,
-			"--standalone has created a new quorum, but a controller is running at "
-			"%s:%d: unless the cluster is new, empty this node's directories, and "
-			"format it with --no-initial-controllers before you start it",
-			quorum[i].host, quorum[i].port);
-		return;
+	if (!config_is_controller(config) || (count == 1 && storage_is_own(config, quorum)) ||
+	    access(arena_printf(arena, "%s/meta.properties", dir), F_OK) == 0)
+		return 0;
+	for (size_t i = 0; i < count; i++) {
+		if (controller_is_running(quorum[i].host, quorum[i].port))
+			return err_set(err, E_INVALID,
+				       "--standalone creates a new quorum, but a controller is "
+				       "running at %s:%d: to join its quorum, use "
+				       "--no-initial-controllers; for a new cluster, add --force",
+				       quorum[i].host, quorum[i].port);
 	}
+	return 0;
 }
 
 /* Missing parents keep the caller's umask: root often formats a directory, and then gives it to the
@@ -242,12 +256,14 @@ static int storage_format_run(struct run *run, void *data)
 			.scram = args->scram.items, .scram_count = args->scram.count,
 			.print = storage_print_line};
 
-		if (!run->is_apache)
+		/* With --ignore-formatted, scripts format and start all new nodes at once. */
+		if (options.standalone && !args->force && !args->ignore_formatted &&
+		    !run->is_apache)
+			rc = storage_check_second_quorum(&run->arena, config, &err);
+		if (rc == 0 && !run->is_apache)
 			storage_protect(config);
-		rc = storage_format(&env, &options, &err);
-		/* Scripts run --ignore-formatted before every start. */
-		if (rc == 0 && options.standalone && !args->ignore_formatted && !run->is_apache)
-			storage_warn_of_second_quorum(config);
+		if (rc == 0)
+			rc = storage_format(&env, &options, &err);
 		config_unref(config);
 	}
 	return rc < 0 ? storage_failure(run, &err) : EXIT_OK;

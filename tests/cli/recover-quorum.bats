@@ -119,8 +119,14 @@ has_records()
 	seq 30 | kav_b producer orders
 
 	sed 's/data1$/replacement/' 1.properties >replacement.properties
-	run -0 node_format replacement --standalone
+	run -1 node_format replacement --standalone
+	[[ $output == *"a controller is running at"* && ! -e replacement ]]
+	sed "/^controller.quorum.bootstrap/s/=.*,/=/" replacement.properties >single.properties
+	run -1 node_format single --standalone
 	[[ $output == *"a controller is running at"* ]]
+	node_format replacement --standalone --force
+	run -1 node_format replacement --standalone
+	[[ $output == *"already formatted"* ]]
 
 	run recover --yes
 	[ "$status" -eq 1 ]
