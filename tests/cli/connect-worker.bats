@@ -906,3 +906,29 @@ is_listed() { kav_b topics --list | grep -xF "$1"; }
 		[ "$mode" = disabled ] || cmp in <(records "$mode")
 	done
 }
+
+# sinks_records WORKER-SETTING...: prints what a new worker's sink writes, up to "committed".
+sinks_records()
+{
+	rm -f out
+	worker_start w standalone "$@"
+	file_sink "consumer.override.group.id=$T-$BASHPID" >/dev/null
+	wait_for "$CONNECT_WAIT_S" grep -qsx committed out
+	worker_stop w
+	cat out
+}
+
+@test "sink: gets aborted records only under Apache's name, or on request" {
+	mkfifo input
+	exec 4<>input
+	kav_b topics create "$T" --wait
+	"$KAVKA_BIN" producer -b "$BROKER" "$T" --transactional-id "$T" <input 3>&- 4>&- &
+	echo aborted >&4
+	isolation=read_uncommitted await_records "$T" 1
+	kill -KILL $!
+	echo committed | kav_b producer "$T" --transactional-id "$T"
+	[ "$(CONNECT_OWN_NAME=1 sinks_records)" = committed ]
+	[ "$(CONNECT_OWN_NAME=1 sinks_records consumer.isolation.level=read_uncommitted)" = \
+		$'aborted\ncommitted' ]
+	[ "$(sinks_records)" = $'aborted\ncommitted' ]
+}

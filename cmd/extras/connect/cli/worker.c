@@ -164,6 +164,9 @@ static int worker_main(struct run *run, void *data)
 			 run->words[1]);
 	props_init(&w.props);
 	rc = props_read(&w.props, run->words[0], &err);
+	/* Apache's default passes aborted records to sinks. */
+	if (!run->is_apache && !props_get(&w.props, "consumer.isolation.level"))
+		props_set(&w.props, "consumer.isolation.level", "read_committed");
 	if (rc == 0 && args->process.daemon)
 		rc = worker_check_config(&w, is_distributed, &err);
 	if (rc == 0 && !is_distributed && worker_read_connectors(&w, &err) < 0) {
