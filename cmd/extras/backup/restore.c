@@ -43,7 +43,7 @@ static const struct opt restore_opts[] = {
 	{"until", OPT_STRING, AT_OWN(until), .arg = "time",
 	 .summary = "Only the records before this time",
 	 .help = "Only the records with a timestamp before this time: 2026-08-01T12:00:00Z, or "
-		 "epoch milliseconds."},
+		 "epoch seconds or milliseconds."},
 	{"generation", OPT_INT, AT_OWN(generation), .arg = "number", .min = 1, .max = INT64_MAX,
 	 .needs = "topic",
 	 .help = "This generation of a recreated topic, as kavka backup --verify lists them."},
