@@ -12,7 +12,8 @@
 
 #define SAY_PLACE "broker/remote"
 
-/* Remote segments are read and cached in blocks between these sizes, unless a batch is larger. */
+/* Remote segments are read and cached in blocks between these sizes, unless a batch is larger.
+ * Larger blocks would gain little throughput for the memory that they need. */
 #define BLOCK_BYTES_MIN ((int64_t)128 << 10)
 #define BLOCK_BYTES ((int64_t)2 << 20)
 #define CURSOR_COUNT 8
