@@ -3,20 +3,14 @@
 #include "cmd/doctor/doctor_int.h"
 
 #include "base/affix.h"
+#include "base/host_port.h"
 #include "client/admin/identity.h"
 #include "output/escape.h"
 
 #include <string.h>
-#include <strings.h>
 
 /* The local port that is suggested for the first broker's port forward. */
 #define FORWARD_PORT_FIRST 19092
-
-static bool is_loopback(const char *host)
-{
-	return strcasecmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 ||
-	       strcmp(host, "::1") == 0;
-}
 
 static bool bootstrap_is_loopback(const struct doctor *d)
 {
@@ -41,7 +35,7 @@ static void check_listener(struct doctor *d, struct doctor_broker *b)
 
 	finding_section(d, "broker %d, advertised as %s:%d", b->id, b->host, b->port);
 	b->is_reachable = doctor_server(d, b->host, b->port, b);
-	if (b->is_reachable && (!is_loopback(b->host) || bootstrap_is_loopback(d)))
+	if (b->is_reachable && (!host_is_loopback(b->host) || bootstrap_is_loopback(d)))
 		return;
 	if (b->is_reachable)
 		finding(d, SEVERITY_WARN, "listener", subject,
@@ -56,7 +50,7 @@ static void check_listener(struct doctor *d, struct doctor_broker *b)
 	else if (b->is_refusing)
 		finding(d, SEVERITY_FAIL, "listener", subject, "see the finding about that address",
 			"%s:%d responds, but this client cannot use it", b->host, b->port);
-	else if (is_loopback(b->host))
+	else if (host_is_loopback(b->host))
 		finding(d, SEVERITY_FAIL, "listener", subject,
 			address_remedy(d,
 				       "each client (and each container) looks for the broker on "

@@ -4,6 +4,13 @@
 #include "base/os/libc.h"
 
 #include <stdio.h>
+#include <strings.h>
+
+bool host_is_loopback(const char *host)
+{
+	return strcasecmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 ||
+	       strcmp(host, "::1") == 0 || strcmp(host, "[::1]") == 0;
+}
 
 char *host_port_format(struct host_port address, char text[HOST_PORT_TEXT_MAX])
 {

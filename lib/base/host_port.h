@@ -17,6 +17,9 @@ struct host_port {
 char *host_port_format(struct host_port address, char text[HOST_PORT_TEXT_MAX]);
 const char *host_port_text(struct arena *arena, struct host_port address);
 
+/* By its spelling, without resolving it. */
+bool host_is_loopback(const char *host);
+
 /* The strings borrow the text that was split. */
 struct host_port_parts {
 	struct str host;      /* without brackets; may be empty */

@@ -274,12 +274,6 @@ static const char *own_address(struct arena *arena)
 	return arena_strdup(arena, rc == 0 ? address : name);
 }
 
-static bool host_is_loopback(const char *host)
-{
-	return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 ||
-	       strcmp(host, "::1") == 0 || strcmp(host, "[::1]") == 0;
-}
-
 static void server_advertise(struct rest_server *server)
 {
 	struct rest_settings *s = &server->settings;
