@@ -4,6 +4,7 @@
 
 #include "base/env.h"
 #include "base/home.h"
+#include "base/host_port.h"
 #include "base/uuid.h"
 #include "config/config.h"
 #include "config/config_exposure.h"
@@ -59,7 +60,7 @@ static const struct opt format_opts[] = {
 	 .summary = "The initial voters",
 	 .help = "The initial voters, as a comma-separated list of id@host:port:directory-id."},
 	{"force", OPT_FLAG, AT(force), .flags = OPT_OWN,
-	 .summary = "Create a quorum beside running controllers",
+	 .summary = "Ignore running controllers",
 	 .help = "Create a new quorum although one of the listed controllers is running."},
 	OPT_END,
 };
@@ -158,14 +159,14 @@ static int storage_load_kraft(const char *path, struct config **config, struct e
 	return rc;
 }
 
-/* Whether a controller advertises this address. */
-static bool storage_is_own(const struct config *config, const struct quorum_voter *address)
+/* The host that a controller advertises, if the port is that of `address`; else NULL. */
+static const char *storage_own_host(const struct config *config, const struct quorum_voter *address)
 {
 	size_t count;
 	const char *name = config_list(config, CONFIG_CONTROLLER_LISTENER_NAMES, &count)[0];
 	const struct listener *own = config_advertised_controller(config, name);
 
-	return own && own->port == address->port && strcmp(own->host, address->host) == 0;
+	return own && own->port == address->port ? own->host : NULL;
 }
 
 /* Kafka 3 formats a single node without --standalone, Kafka 4 with it, and each refuses the other's
@@ -182,12 +183,14 @@ static bool storage_is_standalone(const struct storage_args *args, const struct 
 	if (voters && *voters)
 		return args->standalone && quorum->id != config_node_id(config);
 	/* Elsewhere than on localhost, this may be a voter that has lost its disk. */
+	const char *host = storage_own_host(config, quorum);
+
 	return args->standalone ||
-	       (storage_is_own(config, quorum) && strcmp(quorum->host, "localhost") == 0);
+	       (host && strcmp(host, "localhost") == 0 && strcmp(quorum->host, "localhost") == 0);
 }
 
 /* A running controller may belong to a working quorum, or wait for the first voter of a new one.
- * A node that is formatted already is left to storage_format(), which says so. */
+ * A formatted node and one with static voters are left to storage_format(), which refuses them. */
 static int storage_check_second_quorum(struct arena *arena, const struct config *config,
 				       struct err *err)
 {
@@ -195,8 +198,14 @@ static int storage_check_second_quorum(struct arena *arena, const struct config 
 	size_t count;
 	const struct quorum_voter *quorum = config_quorum(config, &count);
 
-	if (!config_is_controller(config) || (count == 1 && storage_is_own(config, quorum)) ||
+	if (!config_is_controller(config) || count == 0 || quorum->id >= 0 ||
 	    access(arena_printf(arena, "%s/meta.properties", dir), F_OK) == 0)
+		return 0;
+
+	const char *own = storage_own_host(config, quorum);
+
+	/* A single node lists only itself. */
+	if (count == 1 && own && (strcmp(own, quorum->host) == 0 || host_is_loopback(quorum->host)))
 		return 0;
 	for (size_t i = 0; i < count; i++) {
 		if (controller_is_running(quorum[i].host, quorum[i].port))
