@@ -348,7 +348,7 @@ static int wanted_key_partition(struct wanted *w, const struct metadata_response
 		rc = survey_placement(&w->survey, topic->name, &placement, err);
 	if (rc < 0)
 		return rc;
-	if (bytes.len == 0 && placement.partitioner == KEY_PARTITIONER_LIBRDKAFKA)
+	if (bytes.len == 0 && w->partitioner == KEY_PARTITIONER_LIBRDKAFKA)
 		return err_set(err, E_USAGE, "librdkafka sends an empty key to any partition");
 	*partition = key_partition(placement.partitioner,
 				   (struct str){(const char *)bytes.data, bytes.len},
@@ -625,7 +625,6 @@ static int offsets_run(struct run *run, void *data)
 		rc = connect_admin(&connection, &args->cluster, &err);
 	if (rc == 0) {
 		o.client = wanted.survey.client = connection.client;
-		wanted.survey.config = connection.config;
 		rc = offsets_get(&o, &wanted, &err);
 		connect_close(&connection);
 	}

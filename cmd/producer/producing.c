@@ -175,7 +175,6 @@ int producing_run(struct producing *p)
 	p->signals.react = producing_signalled;
 	p->signals.ctx = p;
 	p->maker.survey.client = p->connection.client;
-	p->maker.survey.config = p->connection.config;
 	p->infers_partitioner = producing_infers_partitioner(p);
 	p->delivery.run = p->run;
 	p->delivery.cluster = client_config_origin(p->connection.config);

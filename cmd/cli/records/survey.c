@@ -73,7 +73,6 @@ static int survey_describe(struct survey *s, struct surveyed_topic *t, struct er
 			    .api_key = API_METADATA,
 			    .version_min = 4, /* AllowAutoTopicCreation */
 			    .request = request,
-			    .timeout_ms = client_config_int(s->config, CC_MAX_BLOCK_MS),
 			    .is_probe = true};
 
 	request->include_topic_authorized_operations = true;

@@ -12,13 +12,11 @@
 #include "schema/serde.h"
 
 struct client;
-struct client_config;
 struct surveyed_topic;
 
 /* The caller zeroes it and sets the first part. */
 struct survey {
 	struct client *client;
-	const struct client_config *config;
 	struct arena *arena;
 
 	/* private */
