@@ -91,17 +91,31 @@ static int inspect_verify(struct tls_context *tls, X509 *cert, STACK_OF(X509) * 
 	return result;
 }
 
+static bool verify_concerns_crl(int result)
+{
+	switch (result) {
+	case X509_V_ERR_CERT_REVOKED:
+	case X509_V_ERR_CRL_HAS_EXPIRED:
+	case X509_V_ERR_CRL_NOT_YET_VALID:
+	case X509_V_ERR_CRL_SIGNATURE_FAILURE:
+	case X509_V_ERR_DIFFERENT_CRL_SCOPE:
+	case X509_V_ERR_KEYUSAGE_NO_CRL_SIGN:
+	case X509_V_ERR_UNABLE_TO_GET_CRL:
+	case X509_V_ERR_UNABLE_TO_GET_CRL_ISSUER:
+	case X509_V_ERR_UNHANDLED_CRITICAL_CRL_EXTENSION:
+		return true;
+	default:
+		return false;
+	}
+}
+
 /* Trust alone: the certificates' dates and names are told apart from it, but not a CRL's dates. */
 static void inspect_trust(struct tls_context *tls, X509 *cert, STACK_OF(X509) * chain,
 			  struct tls_peer *out)
 {
 	int result = inspect_verify(tls, cert, chain, 0);
 
-	out->fails_crl = result == X509_V_ERR_CERT_REVOKED ||
-			 result == X509_V_ERR_UNABLE_TO_GET_CRL ||
-			 result == X509_V_ERR_CRL_SIGNATURE_FAILURE ||
-			 result == X509_V_ERR_CRL_NOT_YET_VALID ||
-			 result == X509_V_ERR_CRL_HAS_EXPIRED;
+	out->fails_crl = verify_concerns_crl(result);
 	if (!out->fails_crl)
 		result = inspect_verify(tls, cert, chain, X509_V_FLAG_NO_CHECK_TIME);
 	out->is_trusted = result == X509_V_OK;

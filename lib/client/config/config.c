@@ -463,6 +463,7 @@ static void config_warn_unprotected(const struct client_config *cfg, const char 
 		{CC_SASL_TOKEN_COMMAND, "SASL"},     {CC_OAUTH_TOKEN_URL, "SASL"},
 		{CC_SSL_TRUSTSTORE_LOCATION, "SSL"}, {CC_SSL_TRUSTSTORE_CERTIFICATES, "SSL"},
 		{CC_SSL_KEYSTORE_LOCATION, "SSL"},   {CC_SSL_KEYSTORE_KEY, "SSL"},
+		{CC_SSL_CRL_LOCATION, "SSL"},
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(needs); i++) {
