@@ -99,6 +99,9 @@ refused()
 	previews .user,.email "ann:first@x ben:- ann2:second@x" --key-column Email
 	list Name,Email Ben,b1@x Ben,b2@x
 	refused "line 3 could be ben or a new student" --key-column Email
+	list Name,ID Ben,other Ben,ben
+	previews .user,.status "ann:unlisted ben:enrolled ben2:new" --key-column ID
+	previews .id "- ben other" --key-column ID
 	list Name,Email Ann,first@x Ben,ben@x
 	previews .user,.email "ann:first@x ben:ben@x"
 }
