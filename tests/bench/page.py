@@ -120,6 +120,7 @@ TABLES = {
         Row("one node, `acks=1`: acknowledgement, median", "latency", "1000 records/s, ack p50"),
         Row("the same, p99", "latency", "1000 records/s, ack p99"),
         Row("the same, to a consumer, p99", "latency", "1000 records/s, end to end p99"),
+        Row("the acknowledgement's p99 at 5,000 records/s", "latency", "5000 records/s, ack p99"),
         *steady_rows("steady load, p99", "ack p99"),
         Row("`kill -9` of the leader to the next acknowledgement", "failover",
             "librdkafka, loss of a broker"),
