@@ -100,8 +100,10 @@ refused()
 	list Name,Email Ben,b1@x Ben,b2@x
 	refused "line 3 could be ben or a new student" --key-column Email
 	list Name,ID Ben,other Ben,ben
-	previews .user,.status "ann:unlisted ben:enrolled ben2:new" --key-column ID
-	previews .id "- ben other" --key-column ID
+	refused "titled 'kavka'" --key-column ID
+	list Name,Email,kavka Ben,b1@x,other Ben,b2@x,ben
+	previews .user,.email,.status "ann:first@x:unlisted ben:b2@x:enrolled ben2:b1@x:new" \
+		--key-column kavka
 	list Name,Email Ann,first@x Ben,ben@x
 	previews .user,.email "ann:first@x ben:ben@x"
 }

@@ -8,6 +8,9 @@
 #include <string.h>
 #include <strings.h>
 
+/* The title of a column with the lab's own user names. A school's logins can look the same. */
+#define USER_TITLE "kavka"
+
 /* A column without a title is that of the names. */
 static const char *column_label(struct arena *a, const struct class_column *column)
 {
@@ -180,8 +183,8 @@ static const char *student_cell(struct props *stored, const struct student *stud
 	return class_ids_is_value(value) ? value : NULL;
 }
 
-/* A student who was enrolled before the class had its key column is identified by the name, and
- * among namesakes by a key that is the user name. */
+/* A student who was enrolled before the class had its key column is identified by the name, unless
+ * that column has the user names. */
 static bool row_is_student(const struct class_list *list, unsigned row, struct props *stored,
 			   const struct student *student)
 {
@@ -189,13 +192,9 @@ static bool row_is_student(const struct class_list *list, unsigned row, struct p
 
 	if (key)
 		return key_equals(key, list->key->cells[row]);
-	if (!key_equals(student->name, list->names.cells[row]))
-		return false;
-	for (unsigned other = 0; other < list->count; other++)
-		if (key_equals(student->user, list->key->cells[other]) &&
-		    key_equals(student->name, list->names.cells[other]))
-			return other == row;
-	return true;
+	if (strcasecmp(list->key->title, USER_TITLE) == 0)
+		return key_equals(student->user, list->key->cells[row]);
+	return key_equals(student->name, list->names.cells[row]);
 }
 
 /* A name does not prove who somebody is, if an id or the address differs. */
@@ -232,9 +231,9 @@ static int rows_match(const struct class_list *list, struct class_roster *roster
 				continue;
 			if (other || s->is_listed)
 				return err_set(err, E_MALFORMED,
-					       "line %lld could be %s or %s: give --key-column a "
-					       "column that tells them apart, such as one of the "
-					       "user names",
+					       "line %lld could be %s or %s: choose a column that "
+					       "tells them apart with --key-column, such as one "
+					       "titled '" USER_TITLE "' that has these user names",
 					       (long long)list->lines[row], s->user,
 					       other ? other->user : "a new student");
 			students[row] = s;
