@@ -156,6 +156,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 		.scrubs_names = data[0] & 16,
 		.has_metadata = data[0] & 32,
 		.uses_optional = data[0] & 64,
+		.declares_optional = data[0] & 64,
 		.uses_wrappers = data[0] & 128,
 	};
 	arena_init(&arena);

@@ -1,5 +1,7 @@
 #include "cmd/extras/connect/config.h"
 
+#include "cmd/extras/connect/policy.h"
+
 #include <fnmatch.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -111,7 +113,7 @@ static void parse_key(const struct connect_config *config, const struct config_d
 {
 	const struct config_def named =
 		key_named(config, key, given ? given->key : key->name, problems->arena);
-	const char *text = given ? given->value : key->default_text;
+	const char *text = given ? given->value : connect_policy_default(key);
 	struct err err;
 
 	memset(s, 0, sizeof(*s));

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/say.h"
+#include "cmd/extras/connect/policy.h"
 #include "cmd/extras/connect/rest/create_request.h"
 #include "cmd/extras/connect/rest/server.h"
 #include "cmd/extras/connect/worker/config.h"
@@ -162,10 +163,10 @@ static int worker_main(struct run *run, void *data)
 	if (has_excess)
 		say_warn("%s is ignored: to create connectors, see kavka help connectors",
 			 run->words[1]);
+	connect_policy_select(run->is_apache);
 	props_init(&w.props);
 	rc = props_read(&w.props, run->words[0], &err);
-	/* Apache's default passes aborted records to sinks. */
-	if (!run->is_apache && !props_get(&w.props, "consumer.isolation.level"))
+	if (connect_policy->reads_committed && !props_get(&w.props, "consumer.isolation.level"))
 		props_set(&w.props, "consumer.isolation.level", "read_committed");
 	if (rc == 0 && args->process.daemon)
 		rc = worker_check_config(&w, is_distributed, &err);

@@ -6,6 +6,7 @@
 #include "base/url.h"
 #include "base/utf8.h"
 #include "cmd/extras/connect/convert/delegate.h"
+#include "cmd/extras/connect/policy.h"
 #include "json/scan.h"
 #include "wire/base64.h"
 
@@ -101,10 +102,13 @@ static int cloud_events_skip(struct cloud_events *c, const struct cloud_event_in
 		reason = "the header source or op is missing (copy those fields with HeaderFrom)";
 	else if (str_is_null(schema_name))
 		return err_set(in->err, E_MALFORMED, "%s", reason);
-	if (c->has_warned || str_starts_with(schema_name, COMMON_SCHEMA_PREFIX))
+	if (str_starts_with(schema_name, COMMON_SCHEMA_PREFIX))
 		return 0;
+	if (connect_policy->refuses_loss)
+		return err_set(in->err, E_MALFORMED, "%s", reason);
+	if (!c->has_warned)
+		say_warn("writing null values to %.*s: %s", STR(in->record->topic), reason);
 	c->has_warned = true;
-	say_warn("writing null values to %.*s: %s", STR(in->record->topic), reason);
 	return 0;
 }
 

@@ -43,7 +43,7 @@ static struct data_value member_get(const struct data_value *parent, const char 
 
 	if (parent && parent->type == DATA_STRUCT)
 		member = data_value_member(parent, str_of(name));
-	return member ? data_value_or_default(member) : data_value_null(NULL);
+	return member ? data_value_as_field(member) : data_value_null(NULL);
 }
 
 static int header_text(const struct cloud_event_input *in, const char *name, struct str *out)
@@ -117,7 +117,7 @@ int cloud_event_make_data(const struct cloud_event_maker *m, const struct cloud_
 			return err_set(in->err, E_MALFORMED,
 				       "the change event lacks the field before or after");
 		fields[i] = value->schema->fields[position];
-		items[i] = data_value_or_default(&value->items[position]);
+		items[i] = data_value_as_field(&value->items[position]);
 	}
 	if (m->from_headers.data_name && header_text(in, "dataSchemaName", &draft.name) < 0)
 		return E_MALFORMED;
@@ -190,7 +190,7 @@ static int draft_add_extensions(struct draft *d, const struct cloud_event_maker 
 		const struct data_schema *schema = source->schema->fields[i].schema;
 
 		rc = draft_add_extension(d, NULL, schema->type, schema->is_optional,
-					 data_value_or_default(&source->items[i]));
+					 data_value_as_field(&source->items[i]));
 	}
 	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(transaction_fields); i++)
 		rc = draft_add_extension(d, transaction_fields[i].attribute,

@@ -1,5 +1,6 @@
 #include "cmd/extras/connect/convert/confluent.h"
 
+#include "cmd/extras/connect/policy.h"
 #include "schema/config.h"
 #include "schema/json_schema.h"
 #include "schema/protobuf.h"
@@ -147,8 +148,9 @@ static const struct config_def protobuf_keys[] = {
 	FLAG("generate.index.for.unions", "true",
 	     "Append its index to the name of a oneof: kind becomes the field kind_0."),
 	FLAG("optional.for.nullables", "false",
-	     "Declare optional fields as optional. Without this or wrapper.for.nullables, a null "
-	     "number or string is read back as 0 or an empty string."),
+	     "Declare optional fields as optional, as kavka connect does by default in the schemas "
+	     "that it registers for values. Without this or wrapper.for.nullables, a null number "
+	     "or string is read back as 0 or an empty string."),
 	FLAG("wrapper.for.nullables", "false", "Use wrapper messages for optional primitives."),
 	UNSUPPORTED("flatten.unions", CONFIG_TYPE_BOOLEAN, "false",
 		    "Whether the members of a oneof become fields of its message."),
@@ -575,6 +577,19 @@ static int avro_create(void **self, const struct plugin_context *context, struct
 	return confluent_create(self, context, &format, options, err);
 }
 
+/* The label changes a schema's id. So the policy adds it neither to keys, which would move to other
+ * partitions, nor to schemas that must be registered already. */
+static bool protobuf_declares_optional(const struct plugin_context *context)
+{
+	const struct connect_config *config = context->config;
+
+	if (connect_config_is_set(config, "optional.for.nullables"))
+		return connect_config_bool(config, "optional.for.nullables");
+	return connect_policy->keeps_nulls && context->part != PART_KEY &&
+	       !connect_config_bool(config, "wrapper.for.nullables") &&
+	       connect_config_bool(config, "auto.register.schemas");
+}
+
 static int protobuf_create(void **self, const struct plugin_context *context, struct err *err)
 {
 	static const struct confluent_format format = {
@@ -584,6 +599,7 @@ static int protobuf_create(void **self, const struct plugin_context *context, st
 	const struct confluent_options options = {
 		.is_enhanced = connect_config_bool(config, "enhanced.protobuf.schema.support"),
 		.uses_optional = connect_config_bool(config, "optional.for.nullables"),
+		.declares_optional = protobuf_declares_optional(context),
 		.uses_wrappers = connect_config_bool(config, "wrapper.for.nullables"),
 		.has_union_indexes = connect_config_bool(config, "generate.index.for.unions"),
 	};

@@ -20,6 +20,7 @@ struct confluent_options {
 	bool selects_schema;    /* use.schema.id or use.latest.version is in effect */
 	bool has_metadata;      /* Avro: connect.meta.data */
 	bool uses_optional;     /* optional.for.nullables, use.optional.for.nonrequired */
+	bool declares_optional; /* Protobuf: derived schemas have the label `optional` */
 	bool uses_wrappers;     /* Protobuf: wrapper.for.nullables */
 	bool has_union_indexes; /* Protobuf: generate.index.for.unions */
 

@@ -7,6 +7,7 @@
 #include "base/calendar.h"
 #include "base/decimal.h"
 #include "base/mem.h"
+#include "cmd/extras/connect/policy.h"
 
 #include <math.h>
 
@@ -22,6 +23,7 @@ struct header_converter {
 struct header_parser {
 	struct data_schema_pool *pool;
 	struct arena *arena;
+	struct out *scratch; /* empty between uses */
 	const char *pos, *end;
 	unsigned depth;
 	size_t value_count;
@@ -70,7 +72,7 @@ static void write_container(const struct data_value *value, struct out *out)
 			out_byte(out, ':');
 			item.schema = item.type == DATA_NULL ? value->schema->fields[i].schema
 							     : item.schema;
-			item = data_value_or_default(&item);
+			item = data_value_as_field(&item);
 		}
 		write_value(&item, true, out);
 	}
@@ -166,6 +168,18 @@ static bool parse_number(struct header_parser *p, struct str token, struct data_
 	*out = data_value_bytes(data_schema_logical(p->pool, DATA_DECIMAL, decimal.scale, false),
 				decimal.unscaled);
 	return true;
+}
+
+/* False for "007", and for digits that a float32 cannot hold. */
+static bool number_prints_as(struct header_parser *p, const struct data_value *number,
+			     struct str token)
+{
+	data_value_format(number, p->scratch);
+
+	bool is_same = str_eq(convert_text_of(p->scratch), token);
+
+	out_reset(p->scratch);
+	return is_same;
 }
 
 static void skip_blanks(struct header_parser *p)
@@ -311,7 +325,8 @@ static bool parse_value(struct header_parser *p, struct data_value *out)
 		*out = data_value_boolean(data_schema_primitive(DATA_BOOLEAN, false),
 					  token.data[0] == 't');
 	else
-		return parse_number(p, token, out);
+		return parse_number(p, token, out) &&
+		       (!connect_policy->keeps_header_digits || number_prints_as(p, out, token));
 	return true;
 }
 
@@ -319,7 +334,7 @@ static int header_decode(void *self, UNUSED struct str topic, struct str bytes, 
 			 struct data_value *out, UNUSED struct err *err)
 {
 	struct header_converter *c = self;
-	struct header_parser p = {.pool = c->pool, .arena = arena};
+	struct header_parser p = {.pool = c->pool, .arena = arena, .scratch = &c->text};
 	bool is_literal;
 
 	*out = data_value_null(NULL);

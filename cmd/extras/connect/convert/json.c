@@ -22,6 +22,7 @@ struct cached_schema {
 struct json_converter {
 	struct data_schema_pool *pool;
 	bool has_schemas, has_numeric_decimals, replaces_null;
+	bool fills_absent; /* an absent or required field gets its default when it is read */
 	const struct data_schema *fixed_schema; /* schema.content */
 	struct out text;
 
@@ -226,7 +227,8 @@ static int json_decode(void *self, UNUSED struct str topic, struct str bytes, st
 		       struct data_value *out, struct err *err)
 {
 	struct json_converter *c = self;
-	struct data_json_reader r = {c->pool, arena, c->replaces_null, .err = err};
+	struct data_json_reader r = {c->pool, arena, c->fills_absent, .err = err,
+				     .keeps_explicit_null = !c->replaces_null};
 	const struct data_schema *schema = c->fixed_schema;
 	const struct json_node *payload;
 	int rc;
@@ -280,6 +282,8 @@ static int json_create(void **self, const struct plugin_context *context, struct
 	c->has_schemas = connect_config_bool(config, "schemas.enable");
 	c->has_numeric_decimals = connect_config_choice(config, "decimal.format") == 1;
 	c->replaces_null = connect_config_bool(config, "replace.null.with.default");
+	c->fills_absent =
+		c->replaces_null || !connect_config_is_set(config, "replace.null.with.default");
 	c->cache.count_max = (size_t)MAX(connect_config_int(config, "schemas.cache.size"), 1);
 	out_init(&c->text, CONVERT_BYTES_MAX);
 	cache_clear(c);

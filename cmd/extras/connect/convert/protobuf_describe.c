@@ -345,7 +345,7 @@ static int describe_field(struct describer *d, struct message *m, struct data_fi
 	}
 	if (field.schema->type == DATA_ARRAY || field.schema->type == DATA_MAP)
 		label = "repeated ";
-	else if (d->call->options->uses_optional && field.schema->is_optional && !is_member)
+	else if (d->call->options->declares_optional && field.schema->is_optional && !is_member)
 		label = "optional ";
 	if (field.schema->type == DATA_ARRAY && field.schema->value->type == DATA_MAP)
 		return err_set(d->call->err, E_MALFORMED, "%.*s: an array cannot contain maps",

@@ -4,6 +4,7 @@
 #include "base/decimal.h"
 #include "base/java_hash.h"
 #include "base/mem.h"
+#include "cmd/extras/connect/policy.h"
 #include "output/number_text.h"
 #include "schema/plain.h"
 
@@ -50,6 +51,13 @@ struct data_value data_value_or_default(const struct data_value *value)
 	if (value->type == DATA_NULL && value->schema && value->schema->default_value)
 		return *value->schema->default_value;
 	return *value;
+}
+
+struct data_value data_value_as_field(const struct data_value *value)
+{
+	if (connect_policy->keeps_nulls && value->schema && value->schema->is_optional)
+		return *value;
+	return data_value_or_default(value);
 }
 
 /* An arbitrary total order. Reals are compared by their bits, as Double.equals() does. */

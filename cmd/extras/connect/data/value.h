@@ -115,6 +115,8 @@ static inline enum data_logical data_value_logical(const struct data_value *valu
 const struct data_value *data_value_member(const struct data_value *container, struct str name);
 /* The default of its schema if the value is null and there is one, else the value. */
 struct data_value data_value_or_default(const struct data_value *value);
+/* The same, unless the policy keeps the null. For plugins that have no option for that. */
+struct data_value data_value_as_field(const struct data_value *value);
 /* Compares the entries of maps in their order. */
 bool data_value_equal(const struct data_value *a, const struct data_value *b);
 /* A deep copy in `arena`, with the same schemas. */

@@ -4,6 +4,7 @@
 
 #include "base/text_list.h"
 #include "cmd/extras/connect/herder/record.h"
+#include "cmd/extras/connect/policy.h"
 #include "cmd/extras/connect/worker/connector_config.h"
 
 #define CONNECTOR_KINDS (PLUGIN_SOURCE | PLUGIN_SINK)
@@ -124,7 +125,7 @@ static json_t *key_body(const struct connector_key *key)
 	return json_pack("{s:o, s:s, s:b, s:s?, s:s, s:o, s:o, s:i, s:s, s:o, s:[]}", "name",
 			 herder_json_text(key->name), "type", config_type_constant(row->type),
 			 "required", row->flags & CONFIG_REQUIRED, "default_value",
-			 row->default_text, "importance",
+			 connect_policy_default(row), "importance",
 			 config_importance_constant(row->importance), "documentation",
 			 key_documentation(row), "group", herder_json_text(key->group),
 			 "order_in_group", key->order, "width", key->group ? "MEDIUM" : "NONE",
@@ -139,7 +140,7 @@ static json_t *value_body(const char *name, const struct connector_key *key, con
 	json_t *recommended = json_array();
 
 	if (key && !value)
-		value = key->definition->default_text;
+		value = connect_policy_default(key->definition);
 	if (value && key->definition->type == CONFIG_TYPE_PASSWORD)
 		value = "[hidden]";
 	for (const struct plugin *const *plugin = plugins; key && *plugin; plugin++)

@@ -104,7 +104,7 @@ static int path_follow(const struct transform *t, const struct name_list *path,
 			return E_MALFORMED;
 		*value = transform_member(t, value, path->items[i]);
 		if (i + 1 < path->count)
-			*value = data_value_or_default(value);
+			*value = data_value_as_field(value);
 	}
 	return 0;
 }

@@ -125,7 +125,7 @@ static struct data_value *copy_leaves(const struct data_schema *schema,
 	static const struct data_value null;
 
 	if (schema->type != DATA_STRUCT) {
-		*leaves = data_value_or_default(value);
+		*leaves = data_value_as_field(value);
 		return leaves + 1;
 	}
 	for (size_t i = 0; i < schema->field_count; i++)

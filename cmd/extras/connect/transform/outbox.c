@@ -116,7 +116,7 @@ static int column_get(const struct data_value *row, struct str name, const char 
 			       STR(name));
 	*out = row->items[position];
 	out->schema = row->schema->fields[position].schema;
-	*out = data_value_or_default(out);
+	*out = data_value_as_field(out);
 	if (type != DATA_NULL && (out->schema->type != type || out->schema->logical))
 		return err_set(err, E_MALFORMED, "%s: the column '%.*s' is not of type %s", key,
 			       STR(name), data_type_name(type));

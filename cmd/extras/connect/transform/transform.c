@@ -1,10 +1,12 @@
 #include "cmd/extras/connect/transform/transform_int.h"
 
+#include "cmd/extras/connect/policy.h"
+
 #define HASH_MAP_DEFAULT_CAPACITY 16
 
 void transform_init(struct transform *t, const struct plugin_context *context)
 {
-	*t = (struct transform){.context = *context, .uses_defaults = true};
+	*t = (struct transform){.context = *context, .uses_defaults = !connect_policy->keeps_nulls};
 	out_init(&t->text, TRANSFORM_TEXT_BYTES_MAX);
 }
 

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import subprocess
 from pathlib import Path
 
@@ -71,11 +72,13 @@ def standby_of(database):
 class Worker(harness.Worker):
     """Running, with JSON converters."""
 
-    def __init__(self, directory, mode, broker, *settings, kind="kavka"):
-        super().__init__(directory, kind)
+    def __init__(self, directory, mode, broker, *settings, kind="kavka", has_own_name=False):
+        own_name = {"CONNECT_OWN_NAME": "1"} if has_own_name else {}
+        super().__init__(directory, kind, env=os.environ | own_name)
         self.broker = broker
         converters = [f"{part}.converter={JSON}" for part in ("key", "value")]
-        converters += ["value.converter.replace.null.with.default=false"]
+        if not has_own_name:
+            converters += ["value.converter.replace.null.with.default=false"]
         self.start(mode, broker.address, *converters, *settings)
 
     def rest(self, method, path, body=None):

@@ -225,17 +225,19 @@ static void describe_absent(struct result_row row, const bool *is_present, struc
 	bool is_past_last = false;
 	const char *last = table->column_count ? table->columns[table->column_count - 1].name : "";
 
-	table->absent_names = arena_array(&table->arena, count + 1, sizeof(*table->absent_names));
+	table->absent = arena_array(&table->arena, count + 1, sizeof(*table->absent));
 	table->absent_count = 0;
 	for (row.index = 0; row.index < count; row.index++) {
 		const char *name = row_text(row, COLUMN_NAME);
-		bool is_newer = is_past_last && !*row_text(row, COLUMN_GENERATED) &&
-				*row_text(row, COLUMN_HAS_LIST) != 't';
+		bool is_generated = *row_text(row, COLUMN_GENERATED);
+		bool is_newer =
+			is_past_last && !is_generated && *row_text(row, COLUMN_HAS_LIST) != 't';
 
 		is_past_last |= strcmp(name, last) == 0;
 		if (is_present[row.index] || is_newer)
 			continue;
-		table->absent_names[table->absent_count++] = arena_strdup(&table->arena, name);
+		table->absent[table->absent_count++] =
+			(struct cdc_absent_column){arena_strdup(&table->arena, name), is_generated};
 		if (row_number(row, COLUMN_KEY) > 0)
 			say_warn("changes of %s lack the key column %s, which is generated, "
 				 "unpublished or renamed (see message.key.columns)",

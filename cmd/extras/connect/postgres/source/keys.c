@@ -203,8 +203,8 @@ const struct config_def cdc_keys[] = {
 	{"money.fraction.digits", CONFIG_TYPE_SHORT, "2", .valid = CONFIG_AT_LEAST(0),
 	 .doc = "The scale of money."},
 	{"include.unknown.datatypes", CONFIG_TYPE_BOOLEAN, "false",
-	 .doc = "Whether columns of unmapped types are emitted as the bytes of their text, instead "
-		"of being omitted."},
+	 .doc = "Whether columns of unmapped types are emitted as the bytes of their text, or "
+		"omitted. If it is not set, event.converting.failure.handling.mode applies."},
 	{"unavailable.value.placeholder", CONFIG_TYPE_STRING, "__debezium_unavailable_value",
 	 .doc = "The placeholder for an unchanged TOAST value; hex:DIGITS for bytes."},
 	{"post.processors", CONFIG_TYPE_LIST,
@@ -212,7 +212,7 @@ const struct config_def cdc_keys[] = {
 		"Its type must be Debezium's ReselectColumnsPostProcessor."},
 	{"event.converting.failure.handling.mode", CONFIG_TYPE_STRING, "warn",
 	 .valid = CONFIG_ENUM("fail|warn|skip"),
-	 .doc = "Whether a value that its schema cannot hold fails the task, or becomes null."},
+	 .doc = "Whether a value that cannot be written fails the task, or is lost."},
 	{"event.processing.failure.handling.mode", CONFIG_TYPE_STRING, "fail",
 	 .valid = CONFIG_ENUM("fail|warn|skip|ignore"),
 	 .doc = "Whether a row that cannot be converted fails the task, or is lost: with a "

@@ -1,5 +1,6 @@
-/* Debezium's ReselectColumnsPostProcessor: the unchanged TOAST values that an update lacks are read
- * from the table. They are its current ones, which later changes in the stream may have written.
+/* Reads unchanged TOAST values that an update lacks from the table: those that a sink cannot do
+ * without, and those that Debezium's ReselectColumnsPostProcessor selects. They are the current
+ * ones, which later changes in the stream may have written.
  *
  * Debezium also reads NULLs again. pgoutput distinguishes them from missing values, so that could
  * only replace a correct value.
@@ -9,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/text_list.h"
+#include "cmd/extras/connect/policy.h"
 
 #define VISIBLE_WAIT_MS 5000
 #define VISIBLE_POLL_MS 2
@@ -47,6 +49,25 @@ static struct str cell_text(const struct pgoutput_message *change, size_t index)
 	return change->after.cells[index].text;
 }
 
+static bool has_placeholder(struct cdc_source *source, const struct cdc_column *column)
+{
+	struct data_value placeholder;
+
+	return cdc_convert_unchanged(&source->converter, &column->value_codec, &placeholder);
+}
+
+static bool is_wanted(struct cdc_source *source, const struct cdc_table *table,
+		      const struct cdc_column *column, const struct pgoutput_message *change)
+{
+	/* An old row comes with a change of the key, after which a sink inserts the new row. */
+	if (connect_policy->completes_rows &&
+	    (change->before.cells || !has_placeholder(source, column)))
+		return true;
+	return source->config.reselects &&
+	       cdc_config_includes(&source->config, CDC_INCLUDE_RESELECT,
+				   arena_printf(&source->arena, "%s:%s", table->id, column->name));
+}
+
 /* Sets the indexes of the columns to read. Returns how many. */
 static size_t missing_columns(struct cdc_source *source, const struct cdc_table *table,
 			      const struct pgoutput_message *change, size_t *out)
@@ -59,9 +80,7 @@ static size_t missing_columns(struct cdc_source *source, const struct cdc_table 
 		if (!change->after.cells[i].is_unchanged || cell_text(change, i).data ||
 		    !column->value_codec.schema || column->mask.data)
 			continue;
-		if (cdc_config_includes(
-			    &source->config, CDC_INCLUDE_RESELECT,
-			    arena_printf(&source->arena, "%s:%s", table->id, column->name)))
+		if (is_wanted(source, table, column, change))
 			out[count++] = i;
 	}
 	return count;
@@ -114,11 +133,13 @@ static int cells_read(struct cdc_source *source, const struct cdc_table *table,
 		return rc;
 	if (lib->PQntuples(result) == 0)
 		rc = err_set(err, E_NOT_FOUND, "the row no longer exists");
-	for (size_t i = 0; rc == 0 && i < count; i++) {
+	for (size_t i = 0; i < count; i++) {
 		struct cdc_cell *cell = &change->after.cells[missing[i]];
 
-		*cell = (struct cdc_cell){0};
-		if (!lib->PQgetisnull(result, 0, (int)i))
+		/* The null of a row that is gone lasts only until its delete is streamed. */
+		if (rc == 0 || !has_placeholder(source, &table->columns[missing[i]]))
+			*cell = (struct cdc_cell){0};
+		if (rc == 0 && !lib->PQgetisnull(result, 0, (int)i))
 			cell->text =
 				str_dup(&source->arena, str_of(lib->PQgetvalue(result, 0, (int)i)));
 	}
@@ -130,8 +151,7 @@ int cdc_reselect(struct cdc_source *source, const struct cdc_table *table,
 		 const struct pgoutput_message *change, struct err *err)
 {
 	/* cdc_table_convert() reports rows of the wrong width. */
-	if (!source->config.reselects || !table->key_schema ||
-	    change->after.count != table->column_count ||
+	if (!table->key_schema || change->after.count != table->column_count ||
 	    (change->before.cells && change->before.count != table->column_count))
 		return 0;
 

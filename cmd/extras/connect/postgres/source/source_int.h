@@ -171,7 +171,7 @@ MUST_USE int cdc_publication_prepare(struct cdc_source *source, struct err *err)
 MUST_USE int cdc_identity_prepare(struct cdc_source *source, struct err *err);
 
 /* ---- reselect.c ---- */
-/* Completes the new row of an update, in source->arena, if the config has the post processor. */
+/* Completes the new row of an update, in source->arena. */
 MUST_USE int cdc_reselect(struct cdc_source *source, const struct cdc_table *table,
 			  const struct pgoutput_message *change, struct err *err);
 

@@ -2,12 +2,15 @@
 
 #include "base/mem.h"
 #include "base/say.h"
+#include "base/text_list.h"
 #include "base/utf8.h"
+#include "cmd/extras/connect/policy.h"
 #include "cmd/extras/connect/postgres/source/types_int.h"
 
 #include <ctype.h>
 
 #define SAY_PLACE "connect/postgres"
+#define LENIENT "event.converting.failure.handling.mode=warn"
 #define SOURCE_COLUMN "__debezium.source.column."
 
 struct cdc_table *cdc_table_new(uint32_t oid, const char *schema, const char *name)
@@ -157,6 +160,25 @@ static int struct_schema(const struct builder *b, const char *suffix, struct dat
 	return 0;
 }
 
+static int omit_unmapped(const struct builder *b, const struct cdc_column *column, struct err *err)
+{
+	const struct cdc_config *config = b->config;
+	bool is_included = config->modes.includes_unknown;
+
+	if (config->conversion_failures == CDC_FAILURE_FAIL &&
+	    (is_included || !connect_config_is_set(config->keys, "include.unknown.datatypes")))
+		return err_set(err, E_UNSUPPORTED,
+			       "column %s has the type %s, which is not mapped (add it to "
+			       "column.exclude.list%s)",
+			       column_id(b, column), column->type.name,
+			       is_included ? ""
+					   : ", or set include.unknown.datatypes to true for the "
+					     "text of such columns, or to false to omit them");
+	say_warn("column %s is omitted: its type %s is not mapped (see include.unknown.datatypes)",
+		 column_id(b, column), column->type.name);
+	return 0;
+}
+
 static int build_value(const struct builder *b, struct err *err)
 {
 	struct cdc_table *table = b->table;
@@ -174,14 +196,11 @@ static int build_value(const struct builder *b, struct err *err)
 		int rc = column_field(b, column, &column->value_codec, &fields[draft.field_count],
 				      err);
 
+		draft.field_count += rc == 0;
 		if (rc == E_NOT_FOUND)
-			say_warn("column %s is omitted: its type %s is not mapped (see "
-				 "include.unknown.datatypes)",
-				 column_id(b, column), column->type.name);
-		else if (rc < 0)
+			rc = omit_unmapped(b, column, err);
+		if (rc < 0)
 			return rc;
-		else
-			draft.field_count++;
 	}
 	return struct_schema(b, "Value", draft, &table->value_schema, err);
 }
@@ -217,14 +236,40 @@ static size_t configured_columns(const struct builder *b, size_t *out)
 	return count;
 }
 
+/* Masks and exclusions apply only to values, so the default key would reveal such a column. */
+static int check_default_key(const struct builder *b, size_t count, struct err *err)
+{
+	struct text_list names = text_list_of(b->arena, ",");
+	const struct cdc_column *hidden = NULL;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct cdc_column *column = &b->table->columns[b->table->key_columns[i]];
+
+		text_list_add(&names, "%s", column->name);
+		if (column->mask.data || column->hash.digest ||
+		    cdc_config_match(b->config, CDC_EXCLUDE_COLUMN, column_id(b, column)))
+			hidden = column;
+	}
+	if (!hidden || !connect_policy->guards_keys)
+		return 0;
+	return err_set(err, E_INVALID,
+		       "column %s is masked or excluded, but the key would show it (choose other "
+		       "columns with message.key.columns, or accept that with "
+		       "message.key.columns=%s:%s)",
+		       column_id(b, hidden), b->table->id, names.text);
+}
+
 static int build_key(const struct builder *b, struct err *err)
 {
 	struct cdc_table *table = b->table;
 	struct data_field *fields = arena_array(b->arena, table->column_count + 1, sizeof(*fields));
 	size_t count = configured_columns(b, table->key_columns);
 
-	if (count == 0)
+	if (count == 0) {
 		count = cdc_table_index_columns(table, table->key_columns);
+		if (check_default_key(b, count, err) < 0)
+			return E_INVALID;
+	}
 	for (size_t i = 0; i < count; i++) {
 		struct cdc_column *column = &table->columns[table->key_columns[i]];
 		int rc = column_field(b, column, &column->key_codec, &fields[i], err);
@@ -249,18 +294,26 @@ static int build_key(const struct builder *b, struct err *err)
 }
 
 /* Their values in a copy of the table go stale after the snapshot. */
-static void warn_of_absent_columns(const struct builder *b)
+static int check_absent_columns(const struct builder *b, struct err *err)
 {
 	for (size_t i = 0; i < b->table->absent_count; i++) {
-		const char *id =
-			arena_printf(b->arena, "%s.%s", b->table->id, b->table->absent_names[i]);
+		const struct cdc_absent_column *absent = &b->table->absent[i];
+		const char *id = arena_printf(b->arena, "%s.%s", b->table->id, absent->name);
+		bool is_included = cdc_config_includes(b->config, CDC_INCLUDE_COLUMN, id);
 
-		if (cdc_config_includes(b->config, CDC_INCLUDE_COLUMN, id) ||
-		    cdc_config_match(b->config, CDC_KEY_COLUMN, id))
+		if (is_included && absent->is_generated &&
+		    b->config->conversion_failures == CDC_FAILURE_FAIL)
+			return err_set(err, E_UNSUPPORTED,
+				       "changes lack the generated column %s (add it to "
+				       "column.exclude.list, or set " LENIENT
+				       " to have it only in snapshots)",
+				       id);
+		if (is_included || cdc_config_match(b->config, CDC_KEY_COLUMN, id))
 			say_warn("changes lack the column %s, which is generated, unpublished or "
 				 "renamed (see column.exclude.list)",
 				 id);
 	}
+	return 0;
 }
 
 int cdc_table_build(struct cdc_table *table, const struct cdc_config *config,
@@ -276,10 +329,11 @@ int cdc_table_build(struct cdc_table *table, const struct cdc_config *config,
 								config->delimiter, name));
 	table->key_columns = arena_array(&table->arena, table->column_count + 1, sizeof(size_t));
 	table->envelope_schema = NULL;
-	warn_of_absent_columns(&b);
 
-	int rc = build_value(&b, err);
+	int rc = check_absent_columns(&b, err);
 
+	if (rc == 0)
+		rc = build_value(&b, err);
 	return rc < 0 ? rc : build_key(&b, err);
 }
 
@@ -326,10 +380,14 @@ static int cell_convert(const struct builder *b, struct cdc_column *column,
 	if (cell->is_unchanged)
 		why = "an unchanged TOAST value, for which it has no placeholder (set REPLICA "
 		      "IDENTITY FULL)";
-	if (mode == CDC_FAILURE_FAIL || (!is_converted && !codec->schema->is_optional) ||
-	    codec == &column->key_codec)
-		return err_set(err, E_MALFORMED, "column %s of type %s has %s",
-			       column_id(b, column), column->type.name, why);
+
+	bool may_be_null =
+		(is_converted || codec->schema->is_optional) && codec != &column->key_codec;
+
+	if (mode == CDC_FAILURE_FAIL || !may_be_null)
+		return err_set(err, E_MALFORMED, "column %s of type %s has %s%s",
+			       column_id(b, column), column->type.name, why,
+			       may_be_null ? "; " LENIENT " writes null instead" : "");
 	if (mode == CDC_FAILURE_WARN && !column->has_warned)
 		say_warn("column %s of type %s has %s; such values become null",
 			 column_id(b, column), column->type.name, why);
@@ -417,6 +475,29 @@ static int row_convert(const struct builder *b, const struct cdc_tuple *tuple, s
 	return rc;
 }
 
+/* A column outside the replica identity is null in an old row. As a key, that row would delete
+ * another row's records, and leave its own. */
+static int check_old_key(const struct builder *b, const struct cdc_tuple *before, struct err *err)
+{
+	const struct cdc_table *table = b->table;
+
+	if (!before->cells || !table->key_schema || strchr(b->config->skipped_ops, 'd') ||
+	    b->config->conversion_failures != CDC_FAILURE_FAIL)
+		return 0;
+	for (size_t i = 0; i < table->key_schema->field_count; i++) {
+		const struct cdc_column *column = &table->columns[table->key_columns[i]];
+
+		if (!column->is_identity)
+			return err_set(err, E_MALFORMED,
+				       "an old row lacks the key column %s (set REPLICA IDENTITY "
+				       "FULL, and pass the earlier changes with " LENIENT
+				       ", which gives them a wrong key, or skip them with "
+				       "event.processing.failure.handling.mode=warn)",
+				       column_id(b, column));
+	}
+	return 0;
+}
+
 int cdc_table_convert(struct cdc_table *table, const struct cdc_config *config,
 		      struct cdc_converter *converter, const struct cdc_tuple *before,
 		      const struct cdc_tuple *after, struct cdc_row rows[2], struct err *err)
@@ -433,6 +514,8 @@ int cdc_table_convert(struct cdc_table *table, const struct cdc_config *config,
 
 	int rc = admit_nulls(table, after) ? cdc_table_build(table, config, converter, err) : 0;
 
+	if (rc == 0)
+		rc = check_old_key(&b, before, err);
 	if (rc == 0)
 		rc = row_convert(&b, before, &rows[0], err);
 	return rc < 0 ? rc : row_convert(&b, after, &rows[1], err);

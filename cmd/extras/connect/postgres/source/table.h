@@ -33,6 +33,12 @@ struct cdc_column {
 	bool has_warned;
 };
 
+/* The catalog has it, and changes lack it. */
+struct cdc_absent_column {
+	const char *name;
+	bool is_generated;
+};
+
 struct cdc_table {
 	struct map_node node;
 	struct arena arena;
@@ -41,7 +47,7 @@ struct cdc_table {
 	char identity;                  /* pg_class.relreplident, from pgoutput; 0 in a snapshot */
 	struct cdc_column *columns;     /* NULL: not captured */
 	size_t column_count;
-	const char **absent_names; /* of the columns that the catalog has and changes lack */
+	struct cdc_absent_column *absent;
 	size_t absent_count;
 
 	/* Derived. */

@@ -5,6 +5,7 @@
 #include "cmd/extras/connect/convert/convert.h"
 #include "base/calendar.h"
 #include "base/decimal.h"
+#include "cmd/extras/connect/policy.h"
 #include "schema/schemas.h"
 #include "unit/support.h"
 
@@ -65,6 +66,7 @@ static int bench_stop(void **state)
 	}
 	instance_fini(&b->reader);
 	instance_fini(&b->writer);
+	connect_policy_select(true);
 	data_schema_pool_free(b->pool);
 	arena_fini(&b->arena);
 	test_free(b);
@@ -293,6 +295,13 @@ static void protobuf_converter(void **state)
 {
 	registry_start(*state);
 	replay(*state, TESTS_DIR "/unit/cmd/extras/connect/convert/protobuf.txt");
+}
+
+static void kavkas_defaults_keep_values(void **state)
+{
+	registry_start(*state);
+	connect_policy_select(false);
+	replay(*state, TESTS_DIR "/unit/cmd/extras/connect/convert/policy.txt");
 }
 
 /* Debezium needs Confluent's converter for Avro, which is not on Maven Central. So cases.txt has
@@ -920,6 +929,7 @@ int main(void)
 		TEST(avro_converter),
 		TEST(json_schema_converter),
 		TEST(protobuf_converter),
+		TEST(kavkas_defaults_keep_values),
 		TEST(cloud_event_in_avro_has_a_subject_for_its_data),
 		TEST(cloud_event_in_json_refers_to_the_schema_of_its_data),
 		TEST(inner_converters_are_validated),

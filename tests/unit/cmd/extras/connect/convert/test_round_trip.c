@@ -138,7 +138,8 @@ static bool comes_back(struct trial *t, const struct confluent_format *format, c
 
 static void check_format(const struct confluent_format *format, const char *refusal)
 {
-	const struct confluent_options options = {.has_metadata = true, .uses_optional = true};
+	const struct confluent_options options = {
+		.has_metadata = true, .uses_optional = true, .declares_optional = true};
 	size_t refused_count = 0, wrong_count = 0;
 
 	for (unsigned seed = 0; seed < CASE_COUNT; seed++) {
