@@ -98,7 +98,10 @@ static int cloud_events_skip(struct cloud_events *c, const struct cloud_event_in
 	const char *reason =
 		"the value is not a change event (after EventRouter, use metadata.source=header)";
 
-	if (c->maker.from_headers.metadata)
+	if (str_is(schema_name, "io.debezium.connector.postgresql.MessageValue"))
+		reason = "a logical decoding message is not a change event (set "
+			 "message.prefix.exclude.list)";
+	else if (c->maker.from_headers.metadata)
 		reason = "the header source or op is missing (copy those fields with HeaderFrom)";
 	else if (str_is_null(schema_name))
 		return err_set(in->err, E_MALFORMED, "%s", reason);

@@ -148,8 +148,8 @@ static const struct config_def protobuf_keys[] = {
 	FLAG("generate.index.for.unions", "true",
 	     "Append its index to the name of a oneof: kind becomes the field kind_0."),
 	FLAG("optional.for.nullables", "false",
-	     "Declare optional fields as optional, as kavka connect does by default in the schemas "
-	     "that it registers for values. Without this or wrapper.for.nullables, a null number "
+	     "Declare optional fields as optional, as kavka connect does by default for values. "
+	     "Without this or wrapper.for.nullables, a null number "
 	     "or string is read back as 0 or an empty string."),
 	FLAG("wrapper.for.nullables", "false", "Use wrapper messages for optional primitives."),
 	UNSUPPORTED("flatten.unions", CONFIG_TYPE_BOOLEAN, "false",
@@ -577,8 +577,8 @@ static int avro_create(void **self, const struct plugin_context *context, struct
 	return confluent_create(self, context, &format, options, err);
 }
 
-/* The label changes a schema's id. So the policy adds it neither to keys, which would move to other
- * partitions, nor to schemas that must be registered already. */
+/* The label changes a schema's id, so the policy does not add it to keys: they would move to other
+ * partitions. */
 static bool protobuf_declares_optional(const struct plugin_context *context)
 {
 	const struct connect_config *config = context->config;
@@ -586,8 +586,7 @@ static bool protobuf_declares_optional(const struct plugin_context *context)
 	if (connect_config_is_set(config, "optional.for.nullables"))
 		return connect_config_bool(config, "optional.for.nullables");
 	return connect_policy->keeps_nulls && context->part != PART_KEY &&
-	       !connect_config_bool(config, "wrapper.for.nullables") &&
-	       connect_config_bool(config, "auto.register.schemas");
+	       !connect_config_bool(config, "wrapper.for.nullables");
 }
 
 static int protobuf_create(void **self, const struct plugin_context *context, struct err *err)

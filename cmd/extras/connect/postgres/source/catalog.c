@@ -1,11 +1,8 @@
 #include "cmd/extras/connect/postgres/source/catalog.h"
 
-#include "base/say.h"
 #include "base/text_list.h"
 
 #include <stdlib.h>
-
-#define SAY_PLACE "connect/postgres"
 
 static const char tables_sql[] =
 	"SELECT c.oid, nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
@@ -22,7 +19,8 @@ static const char columns_sql[] =
 	" SELECT attname, atttypid, atttypmod, attnotnull, pg_get_expr(adbin, adrelid),"
 	"  (SELECT array_position(numbers, attnum) FROM key),"
 	"  to_jsonb(a) ->> 'attgenerated', EXISTS (SELECT FROM pg_publication_rel r"
-	"   WHERE prrelid = $1 AND to_jsonb(r) ->> 'prattrs' IS NOT NULL)"
+	"   WHERE prrelid = $1 AND to_jsonb(r) ->> 'prattrs' IS NOT NULL),"
+	"  EXISTS (SELECT FROM pg_publication p WHERE to_jsonb(p) ->> 'pubgencols' = 's')"
 	" FROM pg_attribute a LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum"
 	" WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum";
 enum {
@@ -33,7 +31,8 @@ enum {
 	COLUMN_DEFAULT,
 	COLUMN_KEY,
 	COLUMN_GENERATED,
-	COLUMN_HAS_LIST
+	COLUMN_HAS_LIST,
+	COLUMN_PUBLISHES_GENERATED
 };
 
 /* One row for the type, and one for each domain or array below it. */
@@ -218,7 +217,8 @@ static void describe_column(struct result_row row, struct arena *arena, struct c
 }
 
 /* Lists the columns that are missing from changes. One that has been added since is not listed: it
- * comes after the last column of the changes, and would have been published. */
+ * comes after the last column of the changes, and would have been published. For a snapshot, it
+ * lists the generated columns that no publication can have. */
 static void describe_absent(struct result_row row, const bool *is_present, struct cdc_table *table)
 {
 	int count = row.lib->PQntuples(row.result);
@@ -232,16 +232,16 @@ static void describe_absent(struct result_row row, const bool *is_present, struc
 		bool is_generated = *row_text(row, COLUMN_GENERATED);
 		bool is_newer =
 			is_past_last && !is_generated && *row_text(row, COLUMN_HAS_LIST) != 't';
+		bool is_unpublished = !table->identity && is_generated &&
+				      *row_text(row, COLUMN_HAS_LIST) != 't' &&
+				      *row_text(row, COLUMN_PUBLISHES_GENERATED) != 't';
 
 		is_past_last |= strcmp(name, last) == 0;
-		if (is_present[row.index] || is_newer)
+		if ((is_present[row.index] || is_newer) && !is_unpublished)
 			continue;
 		table->absent[table->absent_count++] =
-			(struct cdc_absent_column){arena_strdup(&table->arena, name), is_generated};
-		if (row_number(row, COLUMN_KEY) > 0)
-			say_warn("changes of %s lack the key column %s, which is generated, "
-				 "unpublished or renamed (see message.key.columns)",
-				 table->id, name);
+			(struct cdc_absent_column){arena_strdup(&table->arena, name), is_generated,
+						   row_number(row, COLUMN_KEY) > 0};
 	}
 }
 

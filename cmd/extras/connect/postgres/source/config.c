@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "cmd/extras/connect/connector.h"
+#include "cmd/extras/connect/policy.h"
 #include "cmd/extras/connect/postgres/jdbc_url.h"
 #include "cmd/extras/connect/postgres/source/hash.h"
 #include "schema/plain.h"
@@ -537,6 +538,8 @@ void cdc_config_init(struct cdc_config *config, const struct connect_config *key
 		.status_interval_ms = connect_config_int(keys, "status.update.interval.ms"),
 		.retry_wait_ms = connect_config_int(keys, "retriable.restart.connector.wait.ms"),
 	};
+	config->is_strict =
+		connect_policy->refuses_loss && config->conversion_failures == CDC_FAILURE_FAIL;
 	if (config->field_adjustment == DEBEZIUM_ADJUST_NONE && uses_avro_converter(keys))
 		config->field_adjustment = DEBEZIUM_ADJUST_AVRO;
 	if (is_for_debezium_1(keys) && !connect_config_is_set(keys, "schema.name.adjustment.mode"))

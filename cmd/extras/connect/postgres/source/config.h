@@ -76,6 +76,7 @@ struct cdc_config {
 	enum cdc_snapshot_mode snapshot_mode;
 	enum debezium_adjustment schema_adjustment, field_adjustment;
 	enum cdc_failure_mode conversion_failures, row_failures;
+	bool is_strict;      /* the mode `fail` also covers columns and keys that would be lost */
 	char skipped_ops[5]; /* letters of "cudt" */
 	bool has_tombstones, has_transactions, has_context_headers, skips_unchanged;
 	bool ignores_builtin, confirms, trusts_slot;

@@ -133,13 +133,11 @@ static int cells_read(struct cdc_source *source, const struct cdc_table *table,
 		return rc;
 	if (lib->PQntuples(result) == 0)
 		rc = err_set(err, E_NOT_FOUND, "the row no longer exists");
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = 0; rc == 0 && i < count; i++) {
 		struct cdc_cell *cell = &change->after.cells[missing[i]];
 
-		/* The null of a row that is gone lasts only until its delete is streamed. */
-		if (rc == 0 || !has_placeholder(source, &table->columns[missing[i]]))
-			*cell = (struct cdc_cell){0};
-		if (rc == 0 && !lib->PQgetisnull(result, 0, (int)i))
+		*cell = (struct cdc_cell){0};
+		if (!lib->PQgetisnull(result, 0, (int)i))
 			cell->text =
 				str_dup(&source->arena, str_of(lib->PQgetvalue(result, 0, (int)i)));
 	}
@@ -172,6 +170,16 @@ int cdc_reselect(struct cdc_source *source, const struct cdc_table *table,
 	if (rc == E_AGAIN || rc == E_INTERRUPTED)
 		return rc;
 	if (rc < 0) {
+		/* The delete of a row that is gone follows in the stream. */
+		bool is_required =
+			source->config.is_strict && !source->config.reselects && rc != E_NOT_FOUND;
+
+		if (is_required)
+			return err_add(err, E_INVALID,
+				       "cannot read the unchanged TOAST values of %s "
+				       "(event.converting.failure.handling.mode=warn continues "
+				       "without them)",
+				       table->id);
 		rc = err_add(err, E_INVALID, "cannot reselect columns of %s", table->id);
 		if (source->config.requires_reselect)
 			return rc;

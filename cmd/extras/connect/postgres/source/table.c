@@ -11,6 +11,7 @@
 
 #define SAY_PLACE "connect/postgres"
 #define LENIENT "event.converting.failure.handling.mode=warn"
+#define SKIPPING "event.processing.failure.handling.mode=warn"
 #define SOURCE_COLUMN "__debezium.source.column."
 
 struct cdc_table *cdc_table_new(uint32_t oid, const char *schema, const char *name)
@@ -165,15 +166,16 @@ static int omit_unmapped(const struct builder *b, const struct cdc_column *colum
 	const struct cdc_config *config = b->config;
 	bool is_included = config->modes.includes_unknown;
 
-	if (config->conversion_failures == CDC_FAILURE_FAIL &&
+	if (config->is_strict &&
 	    (is_included || !connect_config_is_set(config->keys, "include.unknown.datatypes")))
 		return err_set(err, E_UNSUPPORTED,
 			       "column %s has the type %s, which is not mapped (add it to "
 			       "column.exclude.list%s)",
 			       column_id(b, column), column->type.name,
-			       is_included ? ""
-					   : ", or set include.unknown.datatypes to true for the "
-					     "text of such columns, or to false to omit them");
+			       is_included
+				       ? ""
+				       : ", or set include.unknown.datatypes to true to send such "
+					 "columns' text as bytes, or to false to omit them");
 	say_warn("column %s is omitted: its type %s is not mapped (see include.unknown.datatypes)",
 		 column_id(b, column), column->type.name);
 	return 0;
@@ -247,15 +249,15 @@ static int check_default_key(const struct builder *b, size_t count, struct err *
 
 		text_list_add(&names, "%s", column->name);
 		if (column->mask.data || column->hash.digest ||
-		    cdc_config_match(b->config, CDC_EXCLUDE_COLUMN, column_id(b, column)))
+		    !cdc_config_includes(b->config, CDC_INCLUDE_COLUMN, column_id(b, column)))
 			hidden = column;
 	}
 	if (!hidden || !connect_policy->guards_keys)
 		return 0;
 	return err_set(err, E_INVALID,
-		       "column %s is masked or excluded, but the key would show it (choose other "
-		       "columns with message.key.columns, or accept that with "
-		       "message.key.columns=%s:%s)",
+		       "column %s is masked or excluded, but the key would show it (to accept "
+		       "that, add %s:%s to message.key.columns, whose tables are separated by ';'; "
+		       "for a key of other columns, name those, and set REPLICA IDENTITY FULL)",
 		       column_id(b, hidden), b->table->id, names.text);
 }
 
@@ -294,25 +296,26 @@ static int build_key(const struct builder *b, struct err *err)
 }
 
 /* Their values in a copy of the table go stale after the snapshot. */
-static int check_absent_columns(const struct builder *b, struct err *err)
+static int check_absent_column(const struct builder *b, const struct cdc_absent_column *absent,
+			       struct err *err)
 {
-	for (size_t i = 0; i < b->table->absent_count; i++) {
-		const struct cdc_absent_column *absent = &b->table->absent[i];
-		const char *id = arena_printf(b->arena, "%s.%s", b->table->id, absent->name);
-		bool is_included = cdc_config_includes(b->config, CDC_INCLUDE_COLUMN, id);
+	const struct cdc_config *config = b->config;
+	const char *id = arena_printf(b->arena, "%s.%s", b->table->id, absent->name);
+	bool is_key = cdc_config_match(config, CDC_KEY_COLUMN, id) ||
+		      (absent->is_indexed && configured_columns(b, b->table->key_columns) == 0);
+	const char *remedy = is_key ? "choose other key columns with message.key.columns"
+				    : "add it to column.exclude.list";
 
-		if (is_included && absent->is_generated &&
-		    b->config->conversion_failures == CDC_FAILURE_FAIL)
-			return err_set(err, E_UNSUPPORTED,
-				       "changes lack the generated column %s (add it to "
-				       "column.exclude.list, or set " LENIENT
-				       " to have it only in snapshots)",
-				       id);
-		if (is_included || cdc_config_match(b->config, CDC_KEY_COLUMN, id))
-			say_warn("changes lack the column %s, which is generated, unpublished or "
-				 "renamed (see column.exclude.list)",
-				 id);
-	}
+	if (config->snapshot_mode == CDC_INITIAL_ONLY ||
+	    (!is_key && !cdc_config_includes(config, CDC_INCLUDE_COLUMN, id)))
+		return 0;
+	if (absent->is_generated && config->is_strict)
+		return err_set(err, E_UNSUPPORTED,
+			       "changes lack the generated column %s (%s, or set " LENIENT
+			       " to have it only in snapshots)",
+			       id, remedy);
+	say_warn("changes lack the column %s, which is generated, unpublished or renamed (%s)", id,
+		 remedy);
 	return 0;
 }
 
@@ -330,8 +333,10 @@ int cdc_table_build(struct cdc_table *table, const struct cdc_config *config,
 	table->key_columns = arena_array(&table->arena, table->column_count + 1, sizeof(size_t));
 	table->envelope_schema = NULL;
 
-	int rc = check_absent_columns(&b, err);
+	int rc = 0;
 
+	for (size_t i = 0; rc == 0 && i < table->absent_count; i++)
+		rc = check_absent_column(&b, &table->absent[i], err);
 	if (rc == 0)
 		rc = build_value(&b, err);
 	return rc < 0 ? rc : build_key(&b, err);
@@ -380,14 +385,17 @@ static int cell_convert(const struct builder *b, struct cdc_column *column,
 	if (cell->is_unchanged)
 		why = "an unchanged TOAST value, for which it has no placeholder (set REPLICA "
 		      "IDENTITY FULL)";
+	else if (strcmp(column->type.base, "numeric") == 0 && !column->type.is_array)
+		why = "a value that its schema cannot represent (set decimal.handling.mode=string)";
 
 	bool may_be_null =
 		(is_converted || codec->schema->is_optional) && codec != &column->key_codec;
 
 	if (mode == CDC_FAILURE_FAIL || !may_be_null)
-		return err_set(err, E_MALFORMED, "column %s of type %s has %s%s",
+		return err_set(err, E_MALFORMED, "column %s of type %s has %s; %s",
 			       column_id(b, column), column->type.name, why,
-			       may_be_null ? "; " LENIENT " writes null instead" : "");
+			       may_be_null ? LENIENT " writes null instead"
+					   : SKIPPING " skips such rows");
 	if (mode == CDC_FAILURE_WARN && !column->has_warned)
 		say_warn("column %s of type %s has %s; such values become null",
 			 column_id(b, column), column->type.name, why);
@@ -476,24 +484,27 @@ static int row_convert(const struct builder *b, const struct cdc_tuple *tuple, s
 }
 
 /* A column outside the replica identity is null in an old row. As a key, that row would delete
- * another row's records, and leave its own. */
+ * another row's records, and leave its own. The row can be a partition's, whose identity differs
+ * from that of `table`. */
 static int check_old_key(const struct builder *b, const struct cdc_tuple *before, struct err *err)
 {
 	const struct cdc_table *table = b->table;
 
-	if (!before->cells || !table->key_schema || strchr(b->config->skipped_ops, 'd') ||
-	    b->config->conversion_failures != CDC_FAILURE_FAIL)
+	if (!b->config->is_strict || !before->cells || !table->key_schema ||
+	    strchr(b->config->skipped_ops, 'd'))
 		return 0;
 	for (size_t i = 0; i < table->key_schema->field_count; i++) {
-		const struct cdc_column *column = &table->columns[table->key_columns[i]];
+		size_t index = table->key_columns[i];
+		const struct cdc_column *column = &table->columns[index];
 
-		if (!column->is_identity)
-			return err_set(err, E_MALFORMED,
-				       "an old row lacks the key column %s (set REPLICA IDENTITY "
-				       "FULL, and pass the earlier changes with " LENIENT
-				       ", which gives them a wrong key, or skip them with "
-				       "event.processing.failure.handling.mode=warn)",
-				       column_id(b, column));
+		if (!before->cells[index].text.data &&
+		    !(column->is_identity && column->is_optional))
+			return err_set(
+				err, E_MALFORMED,
+				"an old row lacks the key column %s (set REPLICA IDENTITY FULL, "
+				"also on partitions; skip the earlier changes with " SKIPPING
+				", or give them a wrong key with " LENIENT ")",
+				column_id(b, column));
 	}
 	return 0;
 }

@@ -37,6 +37,7 @@ struct cdc_column {
 struct cdc_absent_column {
 	const char *name;
 	bool is_generated;
+	bool is_indexed; /* in the primary key or the unique index */
 };
 
 struct cdc_table {
