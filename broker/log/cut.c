@@ -62,6 +62,8 @@ static int remove_start_mark_above(struct log *log, int64_t offset, struct err *
 {
 	int rc = log->marked_start_offset > offset ? log_unmark_start(log) : 0;
 
+	if (log->sync.start_offset > offset)
+		log->sync.start_offset = log->synced_start_offset = 0;
 	return rc < 0 ? log_error(log, rc, err, "removing the start mark") : 0;
 }
 

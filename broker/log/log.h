@@ -480,9 +480,12 @@ MUST_USE int log_truncate_fully(struct log *log, int64_t offset, struct err *err
 MUST_USE int log_move_start(struct log *log, int64_t offset, struct err *err);
 /* The same for a follower or raft: only bounded by the log end. */
 MUST_USE int log_follow_start(struct log *log, int64_t offset, struct err *err);
-/* Makes the log start survive a crash of the process, without a sync. Call it before a deletion is
- * acknowledged. If the disk has no room even for an empty file, logs a warning and returns 0. */
+/* Makes the log start survive a crash of the process, and begins the sync after which it survives a
+ * power cut. If the disk has no room even for an empty file, logs a warning and returns 0. */
 MUST_USE int log_mark_start(struct log *log, struct err *err);
+/* Up to where this replica may acknowledge deletions: the log start, or less while the sync of
+ * log_mark_start() is pending. */
+int64_t log_acknowledged_start(const struct log *log);
 
 /* ---- Syncing --------------------------------------------------------------------------------- */
 

@@ -451,6 +451,7 @@ struct log_sync {
 	struct list_node link;		/* in one of the pool's queues */
 	struct list_node named;		/* files to be synced or replaced */
 	int64_t flush_offset;		/* -1: none */
+	int64_t start_offset;		/* of the last log_mark_start() */
 	unsigned wanted;		/* enum sync_flag */
 	bool is_cut_pending;		/* the active segment awaits segment_cut_files() */
 	bool is_flush_paused;
@@ -502,6 +503,7 @@ struct log {
 	struct log_sync sync;
 	int64_t stored_start_offset;	/* in the file, if epochs.is_start_unwritten */
 	int64_t marked_start_offset;	/* of the start mark; 0: there is none */
+	int64_t synced_start_offset;	/* how much of sync.start_offset is durable */
 	int64_t synced_snapshot_offset;	/* retention has requested syncs up to this snapshot */
 	int retention_wait_ms;		/* until an unfinished retention continues; else 0 */
 	int64_t retention_end_offset;	/* it deletes no segment that ends above this */

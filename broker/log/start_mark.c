@@ -2,7 +2,8 @@
  *
  * log-start-offset-checkpoint is up to a minute old. leader-epoch-checkpoint is no evidence by
  * itself, since its first entry may lie above records that were never deleted. A name needs no free
- * block, and survives the process without a sync; the sync of the leader epochs makes it durable.
+ * block, and survives the process at once. A power cut is survived after a sync of the directory,
+ * which log_acknowledged_start() awaits.
  *
  * The mark is removed before the log start is lowered, and once the first segment or the checkpoint
  * of a clean shutdown has the same information. Apache Kafka removes it at startup. */
@@ -14,7 +15,7 @@
 
 #define SAY_PLACE "broker/log"
 
-int log_mark_start(struct log *log, struct err *err)
+static int start_mark_write(struct log *log, struct err *err)
 {
 	struct env *env = log_env(log);
 	int64_t offset = log_start_offset(log);
@@ -41,6 +42,26 @@ int log_mark_start(struct log *log, struct err *err)
 		return log_error(log, rc, err, "recording the log start");
 	log->marked_start_offset = offset;
 	return 0;
+}
+
+/* The sync is needed without a mark too: then the removal of the segments is the evidence. */
+int log_mark_start(struct log *log, struct err *err)
+{
+	int rc = start_mark_write(log, err);
+
+	if (rc < 0 || log_start_offset(log) <= log->sync.start_offset)
+		return rc;
+	log->sync.start_offset = log_start_offset(log);
+	rc = log_sync(log, SYNC_AWAITED, err);
+	return log_is_shortage(rc) ? 0 : rc;
+}
+
+int64_t log_acknowledged_start(const struct log *log)
+{
+	/* A sync that has met a shortage may need the space that the deletion frees. */
+	if (log->synced_start_offset < log->sync.start_offset && !log->sync.has_failed)
+		return log->synced_start_offset;
+	return log_start_offset(log);
 }
 
 int log_unmark_start(struct log *log)

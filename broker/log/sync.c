@@ -26,8 +26,9 @@
  *		-> the high watermark, an acks=1 response, a follower's next fetch. Recovery
  *		   rebuilds the indexes and leader epochs, which a flush syncs later (log_tick)
  *	log start: leader epochs; directory
- *		-> deleting local and remote segments, the log start checkpoint; the response to
- *		   DeleteRecords needs only the start mark (start_mark.c)
+ *		-> deleting local and remote segments, the log start checkpoint
+ *	start mark (start_mark.c): directory
+ *		-> the response to DeleteRecords; with flush.messages, a follower's next fetch
  *	local start of a tiered log: producer snapshots and leader epochs; directory
  *		-> deleting the local segments
  *	restart after the remote segments: producer snapshot and leader epochs; the segment's name
@@ -94,6 +95,7 @@ struct sync_job {
 	int64_t flush_offset; /* the recovery point afterwards; -1: it does not flush */
 	int64_t sync_offset;  /* the synced offset afterwards; -1: it syncs no records */
 	int64_t start_offset; /* the log start that its leader epochs have */
+	int64_t mark_offset;  /* the log start that it makes durable; 0: none */
 	uint64_t truncations; /* of the log, when it began */
 	struct list_node named;
 	enum sync_class sync_class;
@@ -361,6 +363,8 @@ static int job_prepare(struct sync_job *job)
 		return rc;
 	if (job->has_renames || (wanted & ~SYNC_EPOCHS) || (has_records && log->has_new_files))
 		job->dir = xstrdup(log->path);
+	if (job->dir)
+		job->mark_offset = sync->start_offset;
 	if (has_records)
 		log->has_new_files = false;
 	if (list_empty(&sync->named)) {
@@ -525,6 +529,8 @@ static int job_complete(struct sync_job *job)
 	LIST_FOREACH (&job->named, file, struct named_file, link)
 		if (file->kind == NAMED_EPOCHS)
 			epochs_note_stored(log, file->content, job->start_offset);
+	log->synced_start_offset = /* a truncation may have lowered the request */
+		MAX(log->synced_start_offset, MIN(job->mark_offset, log->sync.start_offset));
 	if (job->sync_offset >= 0)
 		histogram_add(&log->pool->flush_times, job->took_us);
 	if (is_current)

@@ -64,11 +64,16 @@ static bool follow_may_be_held(const struct partition *p)
 	return p->is_follower_throttled && p->follow->lag != 0;
 }
 
-/* The fetch offset acknowledges the records before it, and the response is appended. */
+/* A fetch acknowledges the records before its offset and the deletion of those before its log
+ * start, and the response is appended. */
 static bool follow_awaits_sync(const struct partition *p)
 {
-	return p->log &&
-	       (!log_is_writable(p->log) || partition_awaits_flush(p, log_end_offset(p->log)));
+	if (!p->log)
+		return false;
+	if (log_get_config(p->log)->flush_messages != INT64_MAX &&
+	    log_acknowledged_start(p->log) < log_start_offset(p->log))
+		return true;
+	return !log_is_writable(p->log) || partition_awaits_flush(p, log_end_offset(p->log));
 }
 
 /* As in Kafka, the next request waits for the flushes that flush.messages requires: these

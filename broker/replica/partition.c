@@ -530,6 +530,7 @@ enum kafka_error partition_delete_records(struct partition *p, int64_t offset,
 	if (rc == 0)
 		rc = log_mark_start(p->log, &err);
 	error = rc < 0 ? partition_log_error(p, rc, &err) : KERR_NONE;
+	p->awaits_start_sync = true;
 	partition_tick_soon(p);
 	partition_wake(p);
 	replica_set_leave(p->set);
@@ -540,7 +541,7 @@ enum kafka_error partition_delete_records(struct partition *p, int64_t offset,
 
 int64_t partition_low_watermark(const struct partition *p)
 {
-	int64_t low = partition_log_start_offset(p);
+	int64_t low = p->log ? log_acknowledged_start(p->log) : -1;
 
 	for (unsigned i = 0; i < p->isr.follower_count; i++) {
 		const struct follower *f = &p->isr.followers[i];

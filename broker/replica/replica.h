@@ -297,6 +297,7 @@ struct partition {
 	struct map_node by_id;
 	struct list_node link, woken;
 	bool wakes_all; /* while `woken`: more has changed than the log end offset */
+	bool awaits_start_sync; /* a DeleteRecords may be waiting for log_acknowledged_start() */
 	struct log *dead_log; /* has failed, freed at a later tick */
 	int64_t tick_at_ms;
 	struct replica_report *last_report; /* of a closed partition; else NULL */
@@ -515,7 +516,7 @@ const struct image *replica_set_image(const struct replica_set *set);
 
 /* Moves the log start up to `offset` (-1: the high watermark). NONE, OFFSET_OUT_OF_RANGE,
  * POLICY_VIOLATION, NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR. `low_watermark`: the smallest log
- * start of the replicas whose brokers are alive. */
+ * start of the replicas whose brokers are alive; ours counts once it is durable. */
 enum kafka_error partition_delete_records(struct partition *p, int64_t offset,
 					  int64_t *low_watermark);
 int64_t partition_low_watermark(const struct partition *p);

@@ -296,8 +296,9 @@ void replica_set_log_synced(void *ctx, struct log *log)
 		return;
 	replica_set_enter(set);
 	partition_advance(p);
-	if (!list_empty(&p->commit_waiters))
+	if (!list_empty(&p->commit_waiters) || p->awaits_start_sync)
 		partition_wake(p);
+	p->awaits_start_sync &= log_acknowledged_start(log) < log_start_offset(log);
 	replica_set_leave(set);
 	follow_synced(p);
 }

@@ -1,4 +1,4 @@
-/* Broken here: DeleteRecords waits for no replica, or for one that cannot respond. */
+/* Broken here: DeleteRecords waits for no replica or sync, or for one that cannot complete. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +6,10 @@
 
 #include <cmocka.h>
 
+#include "base/blocking.h"
 #include "unit/broker/api/node.h"
+
+#include <errno.h>
 
 #define ORDERS world_id(1)
 
@@ -92,11 +95,69 @@ static void test_dead_replicas_do_not_count(void **state)
 	assert_deleted(delete_before(n, 7), 7);
 }
 
+static struct env_work *held_work;
+
+static void hold_work(struct env *env UNUSED, struct env_work *work)
+{
+	assert_null(held_work);
+	held_work = work;
+}
+
+static struct call *delete_with_held_sync(struct node *n, int64_t offset)
+{
+	fence_broker_2(n);
+	world_ops.work = hold_work;
+	blocking_allow(false);
+
+	struct call *c = delete_before(n, offset);
+
+	blocking_allow(true);
+	return c;
+}
+
+/* A nonzero `rc` is the result of each sync. */
+static void complete_syncs(struct node *n, const struct call *c, int rc)
+{
+	while (held_work) {
+		struct env_work *work = held_work;
+
+		assert_false(c->is_done);
+		held_work = NULL;
+		work->rc = rc;
+		if (rc == 0)
+			work->run(work);
+		work->done(work);
+		node_run(n);
+	}
+	world_ops.work = env_posix_ops.work;
+}
+
+static void test_waits_for_the_sync_of_the_log_start(void **state)
+{
+	struct call *c = delete_with_held_sync(*state, 5);
+
+	assert_false(c->is_done);
+	complete_syncs(*state, c, 0);
+	assert_deleted(c, 5);
+}
+
+static void test_a_full_disk_does_not_prevent_a_deletion(void **state)
+{
+	struct call *c = delete_with_held_sync(*state, 5);
+
+	complete_syncs(*state, c, -ENOSPC);
+	assert_deleted(c, 5);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_waits_for_live_replicas, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_dead_replicas_do_not_count, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_waits_for_the_sync_of_the_log_start, setup,
+						teardown),
+		cmocka_unit_test_setup_teardown(test_a_full_disk_does_not_prevent_a_deletion, setup,
+						teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -108,6 +108,29 @@ static void test_moves_of_the_start_coalesce(void **state)
 	assert_int_equal(synced_count, 2);
 }
 
+static void test_a_deletion_is_acknowledged_after_its_own_sync(void **state)
+{
+	struct fixture *f = *state;
+
+	for (int64_t offset = 3; offset <= 7; offset += 4) {
+		assert_int_equal(log_move_start(f->log, offset, NULL), 0);
+		assert_int_equal(log_mark_start(f->log, NULL), 0);
+		assert_true(log_acknowledged_start(f->log) < offset);
+		run_works(f);
+		assert_int_equal(log_acknowledged_start(f->log), offset);
+	}
+	assert_int_equal(log_mark_start(f->log, NULL), 0);
+	assert_int_equal(f->work_count, 0);
+
+	assert_int_equal(log_truncate_fully(f->log, 2, NULL), 0);
+	run_works(f);
+	assert_int_equal(log_acknowledged_start(f->log), 2);
+	append_ok(f, (struct batch_spec){0});
+	assert_int_equal(log_follow_start(f->log, 3, NULL), 0);
+	assert_int_equal(log_mark_start(f->log, NULL), 0);
+	assert_true(log_acknowledged_start(f->log) < 3);
+}
+
 static void test_retention_deletes_after_the_start_is_stored(void **state)
 {
 	struct fixture *f = *state;
@@ -538,6 +561,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_moves_of_the_start_coalesce),
+		TEST(test_a_deletion_is_acknowledged_after_its_own_sync),
 		TEST(test_retention_deletes_after_the_start_is_stored),
 		TEST(test_retention_frees_a_full_disk),
 		TEST(test_deleting_records_frees_a_full_disk),

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #define WORLD_HAS_CHANNELS
+#include "base/blocking.h"
 #include "base/budget.h"
 #include "replica/fetcher.h"
 #include "replica/salvage.h"
@@ -349,6 +350,53 @@ static void test_follows_the_log_start(void **state)
 	reply_send(&r, c);
 	assert_int_equal(partition_log_start_offset(p), 3);
 	assert_int_equal(asked(c)->log_start_offset, 3);
+}
+
+static struct env_work *held_work;
+
+static void hold_work(struct env *env UNUSED, struct env_work *work)
+{
+	assert_null(held_work);
+	held_work = work;
+}
+
+/* Returns whether the fetch that acknowledges the new log start has waited for a sync. */
+static bool log_start_awaits_sync(struct channel *c, int64_t log_start_offset)
+{
+	struct reply r = reply_new(7);
+
+	r.partition->high_watermark = 5;
+	r.partition->log_start_offset = log_start_offset;
+	world_ops.work = hold_work;
+	blocking_allow(false);
+	reply_send(&r, c);
+	blocking_allow(true);
+
+	bool has_waited = c->request == NULL;
+
+	while (held_work) {
+		struct env_work *work = held_work;
+
+		held_work = NULL;
+		work->run(work);
+		work->done(work);
+	}
+	world_ops.work = env_posix_ops.work;
+	assert_int_equal(asked(c)->log_start_offset, log_start_offset);
+	return has_waited;
+}
+
+static void test_only_flush_messages_awaits_the_log_start(void **state)
+{
+	struct world *w = *state;
+
+	orders(w, 1);
+	reply_records(channel_to(LEADER_2), batch_at(0, 0, 5), 5);
+	assert_false(log_start_awaits_sync(channel_to(LEADER_2), 2));
+	world_topic_config(w, "orders", "flush.messages", "1");
+	world_apply(w);
+	assert_int_equal(log_flush(replica_set_find(w->set, world_id(1), 0)->log, NULL), 0);
+	assert_true(log_start_awaits_sync(channel_to(LEADER_2), 3));
 }
 
 static void test_waits_for_metadata_of_newer_records(void **state)
@@ -1432,6 +1480,7 @@ int main(void)
 		T(test_fetches_less_when_memory_is_short),
 		T(test_keeps_what_is_committed),
 		T(test_follows_the_log_start),
+		T(test_only_flush_messages_awaits_the_log_start),
 		T(test_waits_for_metadata_of_newer_records),
 		T(test_an_answer_to_another_question),
 		T(test_damaged_records_come_again),
