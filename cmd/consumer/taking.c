@@ -500,7 +500,7 @@ int taking_has_backlog(struct consuming *k)
 	if (rc == 0)
 		rc = taking_list(k, matches ? matches : args->topics, topic_count, &parts, &err);
 	if (rc == 0 && parts.count > 0)
-		rc = parts_have_backlog(k, parts.items, parts.count);
+		rc = args->is_share ? 1 : parts_have_backlog(k, parts.items, parts.count);
 	free(parts.items);
 	free(matches);
 	return rc == E_INTERRUPTED ? rc : rc != 0;

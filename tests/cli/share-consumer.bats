@@ -57,6 +57,17 @@ count_is()
 	count_is 0
 }
 
+@test "share-consumer: --timeout-ms waits for the assignment, and for a fetch without records" {
+	improvement
+	topics --create --topic "$T" --partitions 3
+	seq 1 2000 | put "$T"
+	group_from_beginning "$T"
+	run -0 --separate-stderr kav_b share-consumer "$T" --group "$T" --timeout-ms 0
+	[ "$(sort -n <<<"$output")" = "$(seq 2000)" ]
+	run -0 --separate-stderr kav_b share-consumer "$T" --group "$T" --timeout-ms 0
+	count_is 0
+}
+
 @test "share-consumer: acknowledged records are neither unread before a deletion nor missed after it" {
 	seq 1 6 | put "$T"
 	group_from_beginning "$T"

@@ -908,10 +908,15 @@ bool consumer_is_caught_up(const struct consumer *k)
 	bool is_member = k->mode == CONSUME_TOPICS || k->mode == CONSUME_PATTERN;
 	struct kpart *part;
 
-	if (k->options.is_share)
-		return true;
 	if (is_member && (k->member.state != MEMBER_STABLE || k->member.modern.has_target))
 		return false;
+	if (k->options.is_share) {
+		LIST_FOREACH (&k->part_list, part, struct kpart, link)
+			if (!part->is_drained)
+				return false;
+		/* No member is surplus, but the first heartbeats have no assignment. */
+		return k->parts.count > 0;
+	}
 	LIST_FOREACH (&k->part_list, part, struct kpart, link)
 		if (!part->is_paused && part->index < part->metadata->partition_count &&
 		    !(part_has_position(part) && part_has_reached_end(k, part)))

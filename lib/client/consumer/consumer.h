@@ -244,7 +244,8 @@ MUST_USE int consumer_check_reachable(struct consumer *k, struct err *err);
 MUST_USE int consumer_check_storage(struct consumer *k, struct str topic, int32_t partition,
 				    struct err *err);
 /* Whether no rebalance is under way, and each partition that is not paused has been handed out up
- * to the end that its broker last reported. Always true in a share group, where nobody knows. */
+ * to the end that its broker last reported. In a share group: partitions are assigned, and the last
+ * fetch of each has acquired no records. */
 bool consumer_is_caught_up(const struct consumer *k);
 /* Whether a fetch response is arriving, or a quota delays one. */
 bool consumer_is_receiving(const struct consumer *k);

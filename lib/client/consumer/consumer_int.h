@@ -41,6 +41,7 @@ struct kpart {
 	enum part_state state;
 	bool is_paused, is_at_end, is_kept;
 	bool is_new;			/* not yet told as assigned */
+	bool is_drained;		/* the last ShareFetch for it acquired no records */
 	int64_t reset_timestamp;	/* PART_RESET: OFFSET_BEGINNING, OFFSET_END or a time */
 	int64_t position;		/* of the next record to be handed out */
 	bool is_out_of_range;           /* `position` is, and a reset is under way */

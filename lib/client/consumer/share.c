@@ -608,6 +608,23 @@ static void fetch_clear_errors(struct fetcher *f)
 			part->last_error = 0;
 }
 
+/* Records of one partition can use up the limits, so only an empty response shows that the others
+ * have none. */
+static void fetch_note_drained(struct fetcher *f, const struct share_fetch_response *r)
+{
+	bool is_empty = true;
+
+	for (int32_t i = 0; i < r->responses_count; i++)
+		for (int32_t j = 0; j < r->responses[i].partitions_count; j++)
+			is_empty &= r->responses[i].partitions[j].acquired_records_count == 0;
+	for (size_t i = 0; i < f->session_part_count; i++) {
+		struct kpart *part = fetch_find_part(f->consumer, f->session_parts[i]);
+
+		if (part)
+			part->is_drained = is_empty && !part->last_error;
+	}
+}
+
 static void fetch_done(struct call *call)
 {
 	struct fetcher *f = call->owner;
@@ -628,6 +645,7 @@ static void fetch_done(struct call *call)
 			for (int32_t j = 0; j < r->responses[i].partitions_count; j++)
 				fetch_take(f, r->responses[i].topic_id,
 					   &r->responses[i].partitions[j]);
+		fetch_note_drained(f, r);
 	}
 	session_continue(f);
 }
