@@ -69,6 +69,8 @@ int request_handle(struct request *r, size_t header_bytes, struct err *err)
 
 	if (request_needs_new_login(r))
 		return err_set(err, E_CLOSED, "it logged in before the credentials were current");
+	if (r->sasl && sasl_session_is_revoked(r->sasl, r->shard->image))
+		return err_set(err, E_CLOSED, "its SCRAM credential has been changed or deleted");
 	r->body = message_new(r->api->request, &r->arena);
 	rc = message_decode_within(r->api->request, r->version, body, &used, &r->arena,
 				   r->memory_max ? r->memory_max : SIZE_MAX, r->body, err);

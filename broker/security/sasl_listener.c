@@ -312,6 +312,7 @@ int sasl_listener_new(struct sasl_listener **out, const struct config *config, c
 	arena_init(&l->arena);
 	l->failed_authentication_delay_ms =
 		config_i64(config, CONFIG_CONNECTION_FAILED_AUTHENTICATION_DELAY_MS);
+	l->revokes_scram_sessions = config_bool(config, CONFIG_KAVKA_SCRAM_REVOCATION_ENABLE);
 	l->receive_bytes_max =
 		(size_t)MAX(listener_number(config, listener, "sasl.server.max.receive.size"), 0);
 	if (!config_is_null(config, CONFIG_DELEGATION_TOKEN_SECRET_KEY))

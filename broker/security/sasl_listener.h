@@ -32,7 +32,8 @@ struct sasl_listener {
 	size_t mechanism_count;
 	struct token_credentials *tokens; /* NULL: there are no delegation tokens */
 	int64_t failed_authentication_delay_ms;
-	size_t receive_bytes_max; /* of a frame before authentication */
+	bool revokes_scram_sessions; /* kavka.scram.revocation.enable */
+	size_t receive_bytes_max;    /* of a frame before authentication */
 };
 
 /* E_INVALID, E_UNSUPPORTED */

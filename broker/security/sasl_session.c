@@ -37,6 +37,7 @@ struct sasl_session {
 	char *principal, *claimed_principal;
 	bool is_by_token, is_provisional;
 	struct token_credential token; /* of the delegation token being authenticated */
+	struct slice stored_key;       /* of the SCRAM user; only if sessions are revoked */
 	int64_t login_began_ms;        /* start of the last re-authentication; 0: none */
 	int64_t expires_ms;            /* monotonic; 0: never */
 };
@@ -82,19 +83,29 @@ static bool session_token_credential(struct sasl_session *s, const char *mechani
 	return true;
 }
 
+static const struct image_scram *scram_find(const struct image *image, const char *mechanism,
+					    struct str user)
+{
+	bool is_256 = strcmp(mechanism, "SCRAM-SHA-256") == 0;
+
+	return image_scram(image, is_256 ? SCRAM_SHA_256 : SCRAM_SHA_512, user);
+}
+
 static bool session_scram(void *ctx, const char *mechanism, struct str user, bool is_token,
 			  struct scram_credential *out)
 {
 	struct sasl_session *s = ctx;
-	int8_t number = strcmp(mechanism, "SCRAM-SHA-256") == 0 ? SCRAM_SHA_256 : SCRAM_SHA_512;
 	const struct image_scram *known;
 
+	slice_unref(&s->stored_key);
 	if (is_token)
 		return session_token_credential(s, mechanism, user, out);
-	known = image_scram(s->image, number, user);
+	known = scram_find(s->image, mechanism, user);
 	if (!known)
 		return false;
 	session_claim(s, user);
+	if (s->listener->revokes_scram_sessions)
+		s->stored_key = slice_copy(known->stored_key.data, known->stored_key.len);
 	*out = (struct scram_credential){
 		.iterations = known->iterations,
 		.salt = known->salt,
@@ -153,6 +164,7 @@ void sasl_session_free(struct sasl_session *s)
 	sasl_server_free(s->server);
 	free(s->principal);
 	free(s->claimed_principal);
+	slice_unref(&s->stored_key);
 	free(s);
 }
 
@@ -184,6 +196,19 @@ void sasl_session_note_stale_image(struct sasl_session *s)
 bool sasl_session_is_provisional(const struct sasl_session *s)
 {
 	return s->is_provisional;
+}
+
+bool sasl_session_is_revoked(const struct sasl_session *s, const struct image *image)
+{
+	/* A provisional login was checked against other credentials, and has its own limits. */
+	if (s->state != SASL_DONE || s->stored_key.len == 0 || s->is_provisional)
+		return false;
+
+	const struct image_scram *now =
+		scram_find(image, s->mechanism->name, str_of(s->principal + strlen("User:")));
+
+	return !now || now->stored_key.len != s->stored_key.len ||
+	       memcmp(now->stored_key.data, s->stored_key.data, s->stored_key.len) != 0;
 }
 
 bool sasl_session_wants_token(const struct sasl_session *s)

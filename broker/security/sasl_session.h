@@ -38,6 +38,8 @@ const char *sasl_session_principal(const struct sasl_session *s);
 const char *sasl_session_claimed_principal(const struct sasl_session *s);
 /* Whether the client authenticated with a delegation token. */
 bool sasl_session_is_by_token(const struct sasl_session *s);
+/* With kavka.scram.revocation.enable: whether `image` no longer has the credential of the login. */
+bool sasl_session_is_revoked(const struct sasl_session *s, const struct image *image);
 /* Whether the mechanism expects another token from the client. */
 bool sasl_session_wants_token(const struct sasl_session *s);
 /* The same, and the token is a bare frame instead of a SaslAuthenticate request. */

@@ -499,6 +499,34 @@ ben,"Ben","1002",0,2'
 	[ "$(grep -o 'step . depends on' <<<"$output" | cut -c 6 | xargs)" = "1 2 3" ]
 }
 
+@test "class: a removed student's open connections end, and the others' stay" {
+	local ann ben
+
+	has() { [ "$(kavka consumer "$1.t" --exit --quiet | xargs)" = "$2" ]; }
+	is_refused() { run -4 as ben topics list; }
+	class_of ann ben
+	joins ann
+	joins ben
+	mkfifo ann.typed ben.typed
+	as ann producer ann.t <ann.typed 3>&- &
+	ann=$!
+	as ben producer ben.t <ben.typed 3>&- &
+	ben=$!
+	exec 8>ann.typed 9>ben.typed
+	echo before | tee /dev/fd/8 >&9
+	wait_for 60 has ann before
+	wait_for 60 has ben before
+	kavka lab students --remove ben
+	wait_for 60 is_refused
+	echo after | tee /dev/fd/8 >&9
+	exec 8>&- 9>&-
+	wait $ann
+	wait $ben || true
+	has ann "before after"
+	has ben before
+	kavka lab logs | grep "credential has been changed"
+}
+
 @test "grades: a removed student keeps grades and topics, and does not block --final" {
 	is_refused() { run -4 as ben topics list; }
 	class_of ann ben

@@ -24,13 +24,15 @@
 #define LESSONS_DIR "secure/lessons"
 
 /* log.retention.hours yields to log.retention.minutes and log.retention.ms. The nodes lose power
- * together, so all of them sync. */
+ * together, so all of them sync. A removed student keeps the ACLs, because grading needs them, so
+ * the new password must end the open connections. */
 static const struct {
 	const char *key, *value;
 } class_defaults[] = {
 	{"log.retention.hours", "8760"},
 	{"log.cleaner.delete.retention.ms", "31536000000"},
 	{"log.flush.interval.messages", "1"},
+	{"kavka.scram.revocation.enable", "true"},
 };
 
 #define SHIPMENTS "kavka consumer {prefix}shipments --from-beginning --exit "
