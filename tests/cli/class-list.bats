@@ -102,10 +102,23 @@ refused()
 	list Name,ID Ben,other Ben,ben
 	refused "titled 'kavka'" --key-column ID
 	list Name,Email,kavka Ben,b1@x,other Ben,b2@x,ben
-	previews .user,.email,.status "ann:first@x:unlisted ben:b2@x:enrolled ben2:b1@x:new" \
+	previews .user,.email,.status "ann:first@x:unlisted ben:b2@x:enrolled other:b1@x:new" \
 		--key-column kavka
 	list Name,Email Ann,first@x Ben,ben@x
 	previews .user,.email "ann:first@x ben:ben@x"
+}
+
+@test "class list: a user name that is made up for a latecomer gives nobody's account" {
+	class_of Name,Email Ann,first@x Ben,ben@x
+	list Name,kavka "Ben Other,ben"
+	refused "the user ben is Ben, whose name differs" --key-column kavka
+	list Name,Email,kavka Ann,first@x,ann Ann,second@x,ann3
+	kavka lab up --students list.csv --key-column kavka
+	previews .user,.email,.status "ann:first@x:enrolled ben:ben@x:unlisted ann3:second@x:enrolled"
+	list Name,Email,kavka Ann,third@x,ann
+	refused "the user ann is Ann, whose 'Email' differs"
+	list Name,kavka Ann,admin
+	refused "admin cannot be a user name, but admin2 can"
 }
 
 @test "class list: numbered students leave the key to the first list" {

@@ -320,6 +320,8 @@ bool class_has_students(const struct lab *lab);
 MUST_USE int class_key_match(struct class_list *list, struct class_roster *roster,
 			     struct props *stored, struct arena *a, struct student **students,
 			     struct err *err);
+/* Whether the list's key is the column of the lab's own user names. */
+bool class_key_has_users(const struct class_list *list);
 /* Whether a new class could enrol the list. */
 MUST_USE int class_key_check(const struct class_list *list, struct arena *a, struct err *err);
 

@@ -172,6 +172,11 @@ int class_key_check(const struct class_list *list, struct arena *a, struct err *
 		       column_label(a, key), key->cells[row]);
 }
 
+bool class_key_has_users(const struct class_list *list)
+{
+	return list->key->title && strcasecmp(list->key->title, USER_TITLE) == 0;
+}
+
 static const char *student_cell(struct props *stored, const struct student *student,
 				const struct class_column *column)
 {
@@ -183,39 +188,55 @@ static const char *student_cell(struct props *stored, const struct student *stud
 	return class_ids_is_value(value) ? value : NULL;
 }
 
-/* A student who was enrolled before the class had its key column is identified by the name, unless
- * that column has the user names. */
+/* A student who was enrolled before the class had its key column is identified by the name. */
 static bool row_is_student(const struct class_list *list, unsigned row, struct props *stored,
 			   const struct student *student)
 {
 	const char *key = student_cell(stored, student, list->key);
 
+	if (class_key_has_users(list))
+		return strcasecmp(student->user, list->key->cells[row]) == 0;
 	if (key)
 		return key_equals(key, list->key->cells[row]);
-	if (strcasecmp(list->key->title, USER_TITLE) == 0)
-		return key_equals(student->user, list->key->cells[row]);
 	return key_equals(student->name, list->names.cells[row]);
 }
 
-/* A name does not prove who somebody is, if an id or the address differs. */
+static int row_refuse_user(const struct class_list *list, unsigned row,
+			   const struct student *student, const char *what, struct err *err)
+{
+	return err_set(err, E_MALFORMED,
+		       "line %lld: the user %s is %s, whose %s differs: for another student, write "
+		       "an unused user name, and for a correction, choose another --key-column",
+		       (long long)list->lines[row], student->user, student->name, what);
+}
+
+/* A name does not prove who somebody is, if an id or the address differs. Nor does a user name,
+ * which the teacher may have made up for a latecomer. */
 static int row_check_namesake(const struct class_list *list, unsigned row, struct props *stored,
 			      const struct student *student, struct err *err)
 {
-	if (list->key->title && student_cell(stored, student, list->key))
+	const bool is_by_user = class_key_has_users(list);
+
+	if (!is_by_user && list->key->title && student_cell(stored, student, list->key))
 		return 0;
+	if (is_by_user && !key_equals(student->name, list->names.cells[row]))
+		return row_refuse_user(list, row, student, "name", err);
 	for (const struct class_column *column = list->columns;
 	     column < list->columns + list->column_count; column++) {
 		const char *old = student_cell(stored, student, column);
 
-		if (old && cell_is_filled(column, row) && !key_equals(old, column->cells[row]) &&
-		    (column == list->email || class_title_is_key(&stored->arena, column->title)))
-			return err_set(
-				err, E_MALFORMED,
-				"line %lld: %s is enrolled with the '%s' %s, not %s: for "
-				"another student, name that column with --key-column, and for "
-				"a correction, that of the names",
-				(long long)list->lines[row], student->name, column->title, old,
-				column->cells[row]);
+		if (!old || !cell_is_filled(column, row) || key_equals(old, column->cells[row]) ||
+		    (column != list->email && !class_title_is_key(&stored->arena, column->title)))
+			continue;
+		if (is_by_user)
+			return row_refuse_user(list, row, student,
+					       column_label(&stored->arena, column), err);
+		return err_set(err, E_MALFORMED,
+			       "line %lld: %s is enrolled with the '%s' %s, not %s: for another "
+			       "student, name that column with --key-column, and for a correction, "
+			       "that of the names",
+			       (long long)list->lines[row], student->name, column->title, old,
+			       column->cells[row]);
 	}
 	return 0;
 }

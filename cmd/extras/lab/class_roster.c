@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #define ROSTER_FILE "secure/students.properties"
@@ -115,10 +116,12 @@ const char *roster_new_password(struct arena *a)
 	return uuid_format(uuid_random(), arena_alloc(a, UUID_TEXT_LEN + 1));
 }
 
-static int roster_add(struct class_roster *roster, struct arena *a, const char *name,
-		      struct err *err)
+static int roster_add(struct class_roster *roster, struct arena *a, const struct class_list *list,
+		      unsigned row, struct err *err)
 {
-	const char *base = class_user_of(a, name, CLASS_ALL_SCRIPTS), *user = base;
+	const char *name = list->names.cells[row];
+	const char *given = class_key_has_users(list) ? list->key->cells[row] : NULL;
+	const char *base = class_user_of(a, given ? given : name, CLASS_ALL_SCRIPTS), *user = base;
 	char numbered[64];
 
 	if (roster->count == CLASS_STUDENTS_MAX)
@@ -129,6 +132,10 @@ static int roster_add(struct class_roster *roster, struct arena *a, const char *
 			 *base ? n : roster->count + n - 1);
 		user = numbered;
 	}
+	/* With another user name, the cell could later identify somebody else. */
+	if (given && strcasecmp(given, user) != 0)
+		return err_set(err, E_MALFORMED, "line %lld: %s cannot be a user name, but %s can",
+			       (long long)list->lines[row], given, user);
 	roster->students[roster->count++] = (struct student){
 		.user = arena_strdup(a, user),
 		.password = roster_new_password(a),
@@ -169,7 +176,7 @@ int roster_merge(struct class_roster *roster, struct props *stored, struct run *
 		struct student *student = students[i];
 
 		if (!student) {
-			rc = roster_add(roster, &run->arena, name, err);
+			rc = roster_add(roster, &run->arena, list, i, err);
 			if (rc < 0)
 				return rc;
 			student = &roster->students[roster->count - 1];
