@@ -62,6 +62,18 @@ void request_encode_response(struct server_request *sr)
 	}
 	rc = response_encode(sr->r.api, sr->r.version, sr->r.correlation_id, sr->r.response,
 			     &sr->out, &parts, &err);
+	/* An error message that quotes a name from the request can be too long for a string. Apache
+	 * Kafka then fails the whole request, which clients do not retry. */
+	if (rc == E_INVALID) {
+		say_warn("failing the %s request of %s: %s", sr->r.api->name, sr->r.client_host,
+			 err_message(&err));
+		wire_set_error(sr->r.api->response->body, sr->r.response, KERR_UNKNOWN_SERVER_ERROR,
+			       STR_NULL);
+		out_reset(&sr->out);
+		parts = (struct wire_parts){.arena = &sr->r.arena};
+		rc = response_encode(sr->r.api, sr->r.version, sr->r.correlation_id, sr->r.response,
+				     &sr->out, &parts, &err);
+	}
 	if (rc < 0) {
 		/* A bug in the broker, but only this connection has to be closed. */
 		say_error("cannot encode the %s v%d response for %s: %s", sr->r.api->name,
