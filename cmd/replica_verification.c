@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/order.h"
 #include "base/text_list.h"
+#include "base/warning.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_configs.h"
 #include "client/denials.h"
@@ -250,8 +251,12 @@ static int drop_compacted(const struct verification *v, struct metadata_response
 		metadata->topics[i].partitions_count = 0;
 		text_list_add(&skipped, "%.*s", STR(names[i]));
 	}
+	if (skipped.count == count)
+		return err_set(err, E_NOT_FOUND,
+			       "nothing to compare: --once skips compacted topics: %s",
+			       skipped.text);
 	if (skipped.count > 0)
-		output_note(v->run, "compacted topics are not compared: %s", skipped.text);
+		warning(WARN_UNCHECKED, "compacted topics are not compared: %s", skipped.text);
 	return rc;
 }
 

@@ -67,7 +67,11 @@ has_reported()
 	topics --create --topic "$T-table" --config cleanup.policy=compact
 	run -0 --separate-stderr kav_b replica-verification --once --topics-include "$T.*"
 	out "1 partitions are compared: all replicas are alike"
-	err "kavka replica-verification: compacted topics are not compared: $T-table"
+	err_has "compacted topics are not compared: $T-table"
+	run -0 --separate-stderr kav_b replica-verification --once --topics-include "$T.*" --quiet
+	err_has "compacted topics are not compared: $T-table"
+	run -5 --separate-stderr kav_b replica-verification --once --topics-include "$T-table"
+	err_has "nothing to compare: --once skips compacted topics: $T-table"
 	run -0 --separate-stderr kav_b replica-verification --once --topics-include "$T"
 	err ""
 }
