@@ -140,6 +140,7 @@ connects()
 	export KAFKA_OPTS=$store=missing.pem SSL_CERT_FILE=cert.pem
 	run ! "$KAVKA_BIN" topics "${list[@]}"
 	out_has "missing.pem"
+	[[ $output != *"has no effect"* ]]
 	run -0 "$KAVKA_BIN" kafka-topics "${list[@]}"
 	KAFKA_OPTS=$store=NONE run -0 "$KAVKA_BIN" topics "${list[@]}"
 	run -2 "$KAVKA_BIN" registry list --registry https://127.0.0.1:1

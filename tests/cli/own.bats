@@ -201,8 +201,8 @@ asks()
 	err_has "ssl.truststore.location has no effect"
 	err_has "ssl.provider has no effect"
 	err_has "-Djavax.net.ssl.keyStore in JAVA_TOOL_OPTIONS has no effect"
-	KAFKA_OPTS=-Djavax.net.ssl.trustStore=missing run ! --separate-stderr \
-		"$KAVKA_BIN" registry list --registry http://127.0.0.1:1
+	KAFKA_OPTS=-Djavax.net.ssl.trustStore=missing run -0 --separate-stderr \
+		"$KAVKA_BIN" kafka-topics --list --bootstrap-server "$BROKER"
 	err_has "-Djavax.net.ssl.trustStore in KAFKA_OPTS has no effect: the file is not readable"
 }
 
