@@ -260,8 +260,8 @@ static int stop_signal(void)
 
 /* Nothing tells which of several processes are the user's: two clusters may have the same node ids,
  * and root sees those of all users and containers. */
-static int stop_check_unique(const struct os_process *processes, size_t count, struct arena *a,
-			     struct err *err)
+static int stop_check_unique(const struct stop_args *args, const struct os_process *processes,
+			     size_t count, struct arena *a, struct err *err)
 {
 	struct text_list pids = text_list_of(a, ", ");
 
@@ -272,8 +272,9 @@ static int stop_check_unique(const struct os_process *processes, size_t count, s
 		return 0;
 	return err_set(err, E_INVALID,
 		       "%zu processes match, and none was signalled: add --all for all of them, or "
-		       "select one with --node-id or kill(1): %s",
-		       (size_t)pids.count, pids.text);
+		       "select one with %skill(1): %s",
+		       (size_t)pids.count, args->node_id || args->zookeeper ? "" : "--node-id or ",
+		       pids.text);
 }
 
 static int stop_run(struct run *run, void *data)
@@ -304,7 +305,7 @@ static int stop_run(struct run *run, void *data)
 		if (is_wanted(&run->arena, args, &processes[i]))
 			processes[found++] = processes[i];
 	if (!args->all && !policy.implies_all &&
-	    stop_check_unique(processes, found, &run->arena, &err) < 0)
+	    stop_check_unique(args, processes, found, &run->arena, &err) < 0)
 		return help_failure(run, &err);
 	for (size_t i = 0; i < found; i++) {
 		int pid = processes[i].pid;

@@ -816,9 +816,9 @@ is_throttled()
 
 		start a; start b; start c
 		refused
-		grep "3 processes match.*--all.*${pids[2]}" errors
+		grep "3 processes match.*--all.*--node-id.*${pids[2]}" errors
 		refused --node-id 1
-		grep "2 processes match" errors
+		grep "2 processes match.*select one with kill" errors
 		[ "$("$KAVKA_BIN" stop --node-id 2)" = "signalled process ${pids[2]}" ]
 		"$KAVKA_BIN" stop --all
 		all_ended
