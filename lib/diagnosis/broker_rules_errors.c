@@ -227,6 +227,13 @@ static size_t cases_add(struct error_case *cases, size_t count,
 
 /* ---- Reporting ------------------------------------------------------------------------------- */
 
+static void advise_acl_review(struct finding *f, const struct node_activity_error *e)
+{
+	finding_advise(f, "review the ACLs");
+	finding_command(f, "acls list --%s %.*s --resource-pattern-type match", denied_option(e),
+			STR(e->resource.name));
+}
+
 static void report_denial(struct finding *f, const struct error_case *worst, const char *sender,
 			  const char *series)
 {
@@ -253,9 +260,7 @@ static void report_denial(struct finding *f, const struct error_case *worst, con
 		if (rights_name_needs_force(e->resource.name))
 			advice_add(f->command, "--force");
 	} else {
-		finding_advise(f, "review the ACLs");
-		finding_command(f, "acls list --%s %.*s --resource-pattern-type match",
-				denied_option(e), STR(e->resource.name));
+		advise_acl_review(f, e);
 	}
 }
 
@@ -277,6 +282,8 @@ static void report_case(struct finding *f, const struct error_case *worst, enum 
 	evidence_text(f, "api", str_of(request));
 	evidence_text(f, "resource", resource ? e->resource.name : STR_NULL);
 	finding_advise(f, "%s", known.remedy);
+	if (is_optional && denied_option(e)) /* that remedy is for producers and consumers */
+		advise_acl_review(f, e);
 	if (denial_blocks(e)) {
 		report_denial(f, worst, sender, series);
 	} else if (e->api_key == API_UNREAD) {

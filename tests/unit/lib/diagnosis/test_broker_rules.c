@@ -210,6 +210,9 @@ static void test_a_continuing_denial_but_not_a_probe(void **state UNUSED)
 	e->series = continuing;
 	e->api_key = API_DESCRIBE_CONFIGS;
 	expect("client-error", SEVERITY_INFO, "TOPIC_AUTHORIZATION_FAILED for DescribeConfigs");
+	e->api_key = API_DELETE_TOPICS;
+	f = expect("client-error", SEVERITY_INFO, "TOPIC_AUTHORIZATION_FAILED for DeleteTopics");
+	assert_string_equal(f->advice, "review the ACLs");
 	e->api_key = API_METADATA;
 	expect("continuing-denial", SEVERITY_WARN, "denied access to topic orders");
 	broker.group = STR_LIT("orders");
