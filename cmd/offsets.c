@@ -335,15 +335,14 @@ static int wanted_key_partition(struct wanted *w, const struct metadata_response
 
 	if (w->follows_subject)
 		rc = survey_has_schema(&w->survey, w->serde, topic->name, SERDE_KEY, err);
-	if (rc > 0)
+	if (rc > 0) {
 		rc = serde_encode(w->serde, SERDE_KEY, topic->name, &(struct serde_origin){0},
 				  w->key, &bytes, err);
-	if (rc < 0 && rc != E_INTERRUPTED && w->follows_subject) {
-		const struct err why = *err;
-
-		return err_set(err, rc, "%.*s: %s (--key-format string takes the key as text)",
-			       STR(topic->name), err_message(&why));
+		if (w->follows_subject)
+			rc = survey_advise_text(SERDE_KEY, rc, err);
 	}
+	if (rc < 0 && w->follows_subject)
+		return err_add(err, rc, "%.*s", STR(topic->name));
 	if (rc == 0 && w->partitioner == KEY_PARTITIONER_NONE)
 		rc = survey_placement(&w->survey, topic->name, &placement, err);
 	if (rc < 0)

@@ -192,16 +192,7 @@ int record_maker_serializes(struct record_maker *m, struct str topic, enum serde
 		return serde_has(m->serde, part);
 	if (topic.len == 0)
 		return 0;
-
-	int rc = survey_has_schema(&m->survey, m->serde, topic, part, err);
-
-	if (rc >= 0 || rc == E_INTERRUPTED)
-		return rc;
-
-	const struct err why = *err;
-
-	return err_set(err, rc, "%s (--no-registry or --%s-format string sends plain text)",
-		       err_message(&why), part == SERDE_KEY ? "key" : "value");
+	return survey_has_schema(&m->survey, m->serde, topic, part, err);
 }
 
 /* Whether the part is to be serialized: 1, 0, or an error. `literal` is its text in a line of JSON,

@@ -172,6 +172,17 @@ bool survey_decides_format(const struct survey *s, const struct registry_args *a
 	       !args->value_subject;
 }
 
+int survey_advise_text(enum serde_part part, int rc, struct err *err)
+{
+	if (rc >= 0 || rc == E_INTERRUPTED)
+		return rc;
+
+	const struct err why = *err;
+
+	return err_set(err, rc, "%s (--no-registry or --%s-format string takes plain text)",
+		       err_message(&why), part == SERDE_KEY ? "key" : "value");
+}
+
 int survey_has_schema(struct survey *s, struct serde *serde, struct str topic, enum serde_part part,
 		      struct err *err)
 {
@@ -185,7 +196,7 @@ int survey_has_schema(struct survey *s, struct serde *serde, struct str topic, e
 			rc = survey_sample(s, t, err);
 		}
 		if (rc < 0)
-			return rc;
+			return survey_advise_text(part, rc, err);
 		t->is_looked_up[part] = true;
 	}
 	return part_format_learned(&t->parts[part]) != NULL;

@@ -34,9 +34,12 @@ bool survey_decides_format(const struct survey *s, const struct registry_args *a
 			   enum serde_part part);
 
 /* 1 if this part of the topic's records is to be serialized, by the rule of part_format.h; 0 if
- * not; E_INTERRUPTED, or the error of the registry. */
+ * not; E_INTERRUPTED, or the error of the registry with survey_advise_text(). */
 MUST_USE int survey_has_schema(struct survey *s, struct serde *serde, struct str topic,
 			       enum serde_part part, struct err *err);
+
+/* Adds to an error how to turn off the format that the topic has decided. Returns `rc`. */
+MUST_USE int survey_advise_text(enum serde_part part, int rc, struct err *err);
 
 struct key_placement {
 	enum key_partitioner partitioner; /* none: not proven, or the topic is not compacted */
