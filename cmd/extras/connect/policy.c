@@ -1,6 +1,6 @@
 #include "cmd/extras/connect/policy.h"
 
-#include <string.h>
+#include "base/affix.h"
 
 static const struct connect_policy apache_policy;
 static const struct connect_policy kavka_policy = {
@@ -21,12 +21,15 @@ void connect_policy_select(bool is_apache)
 
 const char *connect_policy_default(const struct config_def *key)
 {
-	if (connect_policy->keeps_nulls && strcmp(key->name, "replace.null.with.default") == 0)
+	/* The REST API describes a transform's keys with their prefix. */
+	const char *name = key->name;
+
+	if (connect_policy->keeps_nulls && text_ends_with(name, "replace.null.with.default"))
 		return "false";
-	if (connect_policy->keeps_nulls && strcmp(key->name, "ignore.default.for.nullables") == 0)
+	if (connect_policy->keeps_nulls && text_ends_with(name, "ignore.default.for.nullables"))
 		return "true";
 	if (connect_policy->refuses_loss &&
-	    strcmp(key->name, "event.converting.failure.handling.mode") == 0)
+	    text_ends_with(name, "event.converting.failure.handling.mode"))
 		return "fail";
 	return key->default_text;
 }

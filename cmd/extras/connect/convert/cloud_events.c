@@ -100,7 +100,7 @@ static int cloud_events_skip(struct cloud_events *c, const struct cloud_event_in
 
 	if (str_is(schema_name, "io.debezium.connector.postgresql.MessageValue"))
 		reason = "a logical decoding message is not a change event (set "
-			 "message.prefix.exclude.list)";
+			 "message.prefix.exclude.list=.*)";
 	else if (c->maker.from_headers.metadata)
 		reason = "the header source or op is missing (copy those fields with HeaderFrom)";
 	else if (str_is_null(schema_name))

@@ -232,8 +232,8 @@ static const struct data_schema *common_schema(const struct data_value *items, s
 	return common;
 }
 
-/* Widens numbers to their common schema, which is required. False if an item is null or has another
- * logical type. */
+/* Widens numbers to their common schema, which is required. False if an item is null, has another
+ * logical type, or could lose digits that the policy keeps. */
 static bool align_items(struct data_value *items, size_t first, size_t count, size_t step,
 			const struct data_schema *schema)
 {
@@ -241,6 +241,9 @@ static bool align_items(struct data_value *items, size_t first, size_t count, si
 		struct data_value *item = &items[i];
 
 		if (item->type == DATA_NULL || data_value_logical(item) != schema->logical)
+			return false;
+		if (connect_policy->keeps_header_digits && item->type != schema->type &&
+		    !data_type_is_integer(schema->type))
 			return false;
 		if (data_type_is_integer(item->type) && schema->type == DATA_FLOAT32)
 			item->real = (double)(float)item->integer;

@@ -9,8 +9,8 @@ static const char tables_sql[] =
 	" WHERE relkind IN ('r', 'p') AND relpersistence <> 't'"
 	" AND nspname NOT IN ('pg_catalog', 'information_schema')";
 
-/* `key` is the index of the records' keys. PostgreSQL 11 has no column attgenerated, and 14 no
- * prattrs. */
+/* `key` is the index of the records' keys. $2 is the publication. PostgreSQL 11 has no column
+ * attgenerated, 14 no prattrs, and 17 no pubgencols. */
 static const char columns_sql[] =
 	"WITH key AS (SELECT (indkey::int2[])[0:indnkeyatts - 1] AS numbers FROM pg_index"
 	"  WHERE indrelid = $1 AND indisunique AND indisvalid AND indexprs IS NULL"
@@ -20,7 +20,10 @@ static const char columns_sql[] =
 	"  (SELECT array_position(numbers, attnum) FROM key),"
 	"  to_jsonb(a) ->> 'attgenerated', EXISTS (SELECT FROM pg_publication_rel r"
 	"   WHERE prrelid = $1 AND to_jsonb(r) ->> 'prattrs' IS NOT NULL),"
-	"  EXISTS (SELECT FROM pg_publication p WHERE to_jsonb(p) ->> 'pubgencols' = 's')"
+	"  EXISTS (SELECT FROM pg_publication p WHERE pubname = $2"
+	"   AND (to_jsonb(p) ->> 'pubgencols' = 's' OR EXISTS (SELECT FROM pg_publication_rel r"
+	"    WHERE prpubid = p.oid AND prrelid = $1 AND to_jsonb(r) -> 'prattrs' @> "
+	"to_jsonb(attnum))))"
 	" FROM pg_attribute a LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum"
 	" WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum";
 enum {
@@ -218,7 +221,7 @@ static void describe_column(struct result_row row, struct arena *arena, struct c
 
 /* Lists the columns that are missing from changes. One that has been added since is not listed: it
  * comes after the last column of the changes, and would have been published. For a snapshot, it
- * lists the generated columns that no publication can have. */
+ * lists the generated columns that the publication lacks. */
 static void describe_absent(struct result_row row, const bool *is_present, struct cdc_table *table)
 {
 	int count = row.lib->PQntuples(row.result);
@@ -233,7 +236,6 @@ static void describe_absent(struct result_row row, const bool *is_present, struc
 		bool is_newer =
 			is_past_last && !is_generated && *row_text(row, COLUMN_HAS_LIST) != 't';
 		bool is_unpublished = !table->identity && is_generated &&
-				      *row_text(row, COLUMN_HAS_LIST) != 't' &&
 				      *row_text(row, COLUMN_PUBLISHES_GENERATED) != 't';
 
 		is_past_last |= strcmp(name, last) == 0;
@@ -305,8 +307,8 @@ static void describe_columns(struct result_row row, struct cdc_table *table)
 }
 
 /* Replaces `columns` by those of the table that has the name now, if there is one. */
-static int query_successor(struct pg *pg, const struct cdc_table *table, PGresult **columns,
-			   struct err *err)
+static int query_successor(struct pg *pg, const struct cdc_table *table, const char *publication,
+			   PGresult **columns, struct err *err)
 {
 	const char *names[] = {table->schema, table->name};
 	PGresult *result;
@@ -315,26 +317,27 @@ static int query_successor(struct pg *pg, const struct cdc_table *table, PGresul
 	if (rc < 0)
 		return rc;
 	if (pg->lib->PQntuples(result) > 0) {
-		const char *oid = pg->lib->PQgetvalue(result, 0, 0);
+		const char *params[] = {pg->lib->PQgetvalue(result, 0, 0), publication};
 
 		pg->lib->PQclear(*columns);
 		*columns = NULL;
-		rc = pg_query(pg, columns_sql, &oid, 1, columns, err);
+		rc = pg_query(pg, columns_sql, params, ARRAY_LEN(params), columns, err);
 	}
 	pg->lib->PQclear(result);
 	return rc;
 }
 
-int cdc_catalog_describe(struct pg *pg, struct cdc_table *table, struct err *err)
+int cdc_catalog_describe(struct pg *pg, const struct cdc_config *config, struct cdc_table *table,
+			 struct err *err)
 {
-	const char *oid = arena_printf(&table->arena, "%u", table->oid);
+	const char *params[] = {arena_printf(&table->arena, "%u", table->oid), config->publication};
 	PGresult *result;
-	int rc = pg_query(pg, columns_sql, &oid, 1, &result, err);
+	int rc = pg_query(pg, columns_sql, params, ARRAY_LEN(params), &result, err);
 
 	if (rc < 0)
 		return rc;
 	if (table->columns && pg->lib->PQntuples(result) == 0)
-		rc = query_successor(pg, table, &result, err);
+		rc = query_successor(pg, table, config->publication, &result, err);
 	if (rc == 0)
 		describe_columns((struct result_row){pg->lib, result, 0}, table);
 	pg->lib->PQclear(result);

@@ -30,7 +30,8 @@ MUST_USE int cdc_catalog_check_unaltered(struct pg *pg, const char *oids, struct
 /* Completes the table's columns, or reads all of them if it has none. The table may have changed
  * since pgoutput described it: a column that is gone is optional and has no default, and a
  * table that is gone is described by the one that has its name now. */
-MUST_USE int cdc_catalog_describe(struct pg *pg, struct cdc_table *table, struct err *err);
+MUST_USE int cdc_catalog_describe(struct pg *pg, const struct cdc_config *config,
+				  struct cdc_table *table, struct err *err);
 
 /* pg_quote_identifier() and pg_quote_literal() into an arena. */
 const char *cdc_quote_identifier(struct arena *arena, const char *name);

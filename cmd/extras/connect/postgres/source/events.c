@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/rfc_uuid.h"
 #include "base/uuid.h"
+#include "cmd/extras/connect/policy.h"
 #include "cmd/extras/connect/postgres/source/types_int.h"
 
 #include <time.h>
@@ -269,12 +270,14 @@ static struct data_value source_value(struct cdc_events *events, const char *sch
 {
 	const struct cdc_stamp *stamp = &events->stamp;
 	bool is_incremental = str_is(str_of(stamp->snapshot), CDC_INCREMENTAL);
+	/* Debezium leaves it to the converter to write the field's default. */
+	const char *streamed = connect_policy->keeps_nulls ? "false" : NULL;
 	const struct data_value fields[] = {
 		text(DEBEZIUM_VERSION),
 		text("postgresql"),
 		text(events->config->prefix),
 		number(stamp->time_us / 1000),
-		text(stamp->snapshot),
+		text(stamp->snapshot ? stamp->snapshot : streamed),
 		text(events->config->database),
 		sequence_value(events),
 		number(stamp->time_us),

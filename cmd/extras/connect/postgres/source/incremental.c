@@ -253,7 +253,7 @@ static int table_describe(struct cdc_source *source, struct err *err)
 	}
 	if (!incremental->table)
 		return err_set(err, E_NOT_FOUND, "it does not exist, or is not captured");
-	rc = cdc_catalog_describe(&source->sql, incremental->table, err);
+	rc = cdc_catalog_describe(&source->sql, &source->config, incremental->table, err);
 	if (rc == 0)
 		rc = cdc_table_build(incremental->table, &source->config, &source->converter, err);
 	if (rc == 0)

@@ -114,6 +114,13 @@ static int row_query(struct cdc_source *source, const struct cdc_table *table,
 	return pg_query(&source->sql, sql, params, count, out, err);
 }
 
+/* Whether null can stand for a value of a row that is gone, until its delete is streamed. */
+static bool admits_null(struct cdc_source *source, const struct cdc_column *column)
+{
+	return source->config.is_strict && column->value_codec.schema->is_optional &&
+	       !has_placeholder(source, column);
+}
+
 static int cells_read(struct cdc_source *source, const struct cdc_table *table,
 		      const struct pgoutput_message *change, const size_t *missing, size_t count,
 		      struct err *err)
@@ -133,11 +140,12 @@ static int cells_read(struct cdc_source *source, const struct cdc_table *table,
 		return rc;
 	if (lib->PQntuples(result) == 0)
 		rc = err_set(err, E_NOT_FOUND, "the row no longer exists");
-	for (size_t i = 0; rc == 0 && i < count; i++) {
+	for (size_t i = 0; i < count; i++) {
 		struct cdc_cell *cell = &change->after.cells[missing[i]];
 
-		*cell = (struct cdc_cell){0};
-		if (!lib->PQgetisnull(result, 0, (int)i))
+		if (rc == 0 || admits_null(source, &table->columns[missing[i]]))
+			*cell = (struct cdc_cell){0};
+		if (rc == 0 && !lib->PQgetisnull(result, 0, (int)i))
 			cell->text =
 				str_dup(&source->arena, str_of(lib->PQgetvalue(result, 0, (int)i)));
 	}

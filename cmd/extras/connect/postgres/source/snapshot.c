@@ -317,7 +317,7 @@ static int table_open(struct cdc_source *source, struct err *err)
 		source, &(struct cdc_progress){.type = "IN_PROGRESS", .table = table->id}, err);
 
 	if (rc == 0)
-		rc = cdc_catalog_describe(&source->sql, table, err);
+		rc = cdc_catalog_describe(&source->sql, &source->config, table, err);
 	if (rc == 0)
 		rc = cdc_table_build(table, &source->config, &source->converter, err);
 	if (rc == 0)

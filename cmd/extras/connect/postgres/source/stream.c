@@ -98,7 +98,7 @@ int cdc_stream_report(struct cdc_source *source, struct err *err)
 
 static int table_describe(struct cdc_source *source, struct cdc_table *table, struct err *err)
 {
-	int rc = cdc_catalog_describe(&source->sql, table, err);
+	int rc = cdc_catalog_describe(&source->sql, &source->config, table, err);
 
 	return rc < 0 ? rc : cdc_table_build(table, &source->config, &source->converter, err);
 }

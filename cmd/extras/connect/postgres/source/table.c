@@ -252,7 +252,8 @@ static int check_default_key(const struct builder *b, size_t count, struct err *
 		    !cdc_config_includes(b->config, CDC_INCLUDE_COLUMN, column_id(b, column)))
 			hidden = column;
 	}
-	if (!hidden || !connect_policy->guards_keys)
+	if (!hidden || !connect_policy->guards_keys ||
+	    cdc_config_is_signal_table(b->config, b->table->id))
 		return 0;
 	return err_set(err, E_INVALID,
 		       "column %s is masked or excluded, but the key would show it (to accept "
@@ -303,17 +304,17 @@ static int check_absent_column(const struct builder *b, const struct cdc_absent_
 	const char *id = arena_printf(b->arena, "%s.%s", b->table->id, absent->name);
 	bool is_key = cdc_config_match(config, CDC_KEY_COLUMN, id) ||
 		      (absent->is_indexed && configured_columns(b, b->table->key_columns) == 0);
-	const char *remedy = is_key ? "choose other key columns with message.key.columns"
-				    : "add it to column.exclude.list";
+	const char *remedy =
+		is_key ? "give the table a replica identity without it, name that key in "
+			 "message.key.columns, and add the column to column.exclude.list"
+		       : "add it to column.exclude.list";
 
 	if (config->snapshot_mode == CDC_INITIAL_ONLY ||
 	    (!is_key && !cdc_config_includes(config, CDC_INCLUDE_COLUMN, id)))
 		return 0;
 	if (absent->is_generated && config->is_strict)
-		return err_set(err, E_UNSUPPORTED,
-			       "changes lack the generated column %s (%s, or set " LENIENT
-			       " to have it only in snapshots)",
-			       id, remedy);
+		return err_set(err, E_UNSUPPORTED, "changes lack the generated column %s (%s)", id,
+			       remedy);
 	say_warn("changes lack the column %s, which is generated, unpublished or renamed (%s)", id,
 		 remedy);
 	return 0;
@@ -386,7 +387,8 @@ static int cell_convert(const struct builder *b, struct cdc_column *column,
 		why = "an unchanged TOAST value, for which it has no placeholder (set REPLICA "
 		      "IDENTITY FULL)";
 	else if (strcmp(column->type.base, "numeric") == 0 && !column->type.is_array)
-		why = "a value that its schema cannot represent (set decimal.handling.mode=string)";
+		why = "a value that its schema cannot represent (decimal.handling.mode=string can, "
+		      "but it changes all decimals, also in keys)";
 
 	bool may_be_null =
 		(is_converted || codec->schema->is_optional) && codec != &column->key_codec;
@@ -483,30 +485,22 @@ static int row_convert(const struct builder *b, const struct cdc_tuple *tuple, s
 	return rc;
 }
 
-/* A column outside the replica identity is null in an old row. As a key, that row would delete
- * another row's records, and leave its own. The row can be a partition's, whose identity differs
- * from that of `table`. */
-static int check_old_key(const struct builder *b, const struct cdc_tuple *before, struct err *err)
+/* The key column that is null in an old row because it is outside the replica identity; may be
+ * NULL. The row can be a partition's, whose identity differs from that of `table`. */
+static const struct cdc_column *missing_key_column(const struct cdc_table *table,
+						   const struct cdc_tuple *before)
 {
-	const struct cdc_table *table = b->table;
+	size_t count = before->cells && table->key_schema ? table->key_schema->field_count : 0;
 
-	if (!b->config->is_strict || !before->cells || !table->key_schema ||
-	    strchr(b->config->skipped_ops, 'd'))
-		return 0;
-	for (size_t i = 0; i < table->key_schema->field_count; i++) {
+	for (size_t i = 0; i < count; i++) {
 		size_t index = table->key_columns[i];
 		const struct cdc_column *column = &table->columns[index];
 
 		if (!before->cells[index].text.data &&
 		    !(column->is_identity && column->is_optional))
-			return err_set(
-				err, E_MALFORMED,
-				"an old row lacks the key column %s (set REPLICA IDENTITY FULL, "
-				"also on partitions; skip the earlier changes with " SKIPPING
-				", or give them a wrong key with " LENIENT ")",
-				column_id(b, column));
+			return column;
 	}
-	return 0;
+	return NULL;
 }
 
 int cdc_table_convert(struct cdc_table *table, const struct cdc_config *config,
@@ -526,8 +520,21 @@ int cdc_table_convert(struct cdc_table *table, const struct cdc_config *config,
 	int rc = admit_nulls(table, after) ? cdc_table_build(table, config, converter, err) : 0;
 
 	if (rc == 0)
-		rc = check_old_key(&b, before, err);
-	if (rc == 0)
 		rc = row_convert(&b, before, &rows[0], err);
-	return rc < 0 ? rc : row_convert(&b, after, &rows[1], err);
+	if (rc < 0)
+		return rc;
+
+	/* An incomplete key would delete another row's records, and leave its own. */
+	const struct cdc_column *missing =
+		config->is_strict ? missing_key_column(table, before) : NULL;
+
+	if (missing && !after->cells && !strchr(config->skipped_ops, 'd'))
+		return err_set(err, E_MALFORMED,
+			       "a delete lacks the key column %s (set REPLICA IDENTITY FULL, also "
+			       "on partitions; skip the earlier deletes with " SKIPPING
+			       ", or give them a wrong key with " LENIENT ")",
+			       column_id(&b, missing));
+	if (missing)
+		rows[0].key = data_value_null(NULL);
+	return row_convert(&b, after, &rows[1], err);
 }
