@@ -483,8 +483,8 @@ MUST_USE int log_follow_start(struct log *log, int64_t offset, struct err *err);
 /* Makes the log start survive a crash of the process, and begins the sync after which it survives a
  * power cut. If the disk has no room even for an empty file, logs a warning and returns 0. */
 MUST_USE int log_mark_start(struct log *log, struct err *err);
-/* Up to where this replica may acknowledge deletions: the log start, or less while the sync of
- * log_mark_start() is pending. */
+/* Up to where this replica may acknowledge deletions: the log start, or less, possibly -1, while
+ * the sync of log_mark_start() is pending. */
 int64_t log_acknowledged_start(const struct log *log);
 
 /* ---- Syncing --------------------------------------------------------------------------------- */

@@ -442,6 +442,7 @@ enum sync_flag {
 	SYNC_BARRIER = 1 << 4,		/* likewise, and the log is not writable */
 	SYNC_TRUNCATION = 1 << 5,	/* a shortage takes the log offline */
 	SYNC_LOCAL_START = 1 << 6,	/* tiered retention waits for it */
+	SYNC_START_MARK = 1 << 7,	/* DeleteRecords waits for it, but appends do not */
 };
 #define SYNC_AFTER_TRUNCATION (SYNC_EPOCHS | SYNC_BARRIER | SYNC_TRUNCATION)
 
@@ -503,7 +504,7 @@ struct log {
 	struct log_sync sync;
 	int64_t stored_start_offset;	/* in the file, if epochs.is_start_unwritten */
 	int64_t marked_start_offset;	/* of the start mark; 0: there is none */
-	int64_t synced_start_offset;	/* how much of sync.start_offset is durable */
+	int64_t synced_start_offset;	/* the durable part of sync.start_offset, or -1 */
 	int64_t synced_snapshot_offset;	/* retention has requested syncs up to this snapshot */
 	int retention_wait_ms;		/* until an unfinished retention continues; else 0 */
 	int64_t retention_end_offset;	/* it deletes no segment that ends above this */

@@ -51,8 +51,11 @@ int log_mark_start(struct log *log, struct err *err)
 
 	if (rc < 0 || log_start_offset(log) <= log->sync.start_offset)
 		return rc;
+	/* The last synced start may be outdated by now, and must not be reported. */
+	if (log->synced_start_offset >= log->sync.start_offset)
+		log->synced_start_offset = -1;
 	log->sync.start_offset = log_start_offset(log);
-	rc = log_sync(log, SYNC_AWAITED, err);
+	rc = log_sync(log, SYNC_START_MARK, err);
 	return log_is_shortage(rc) ? 0 : rc;
 }
 

@@ -95,7 +95,7 @@ struct sync_job {
 	int64_t flush_offset; /* the recovery point afterwards; -1: it does not flush */
 	int64_t sync_offset;  /* the synced offset afterwards; -1: it syncs no records */
 	int64_t start_offset; /* the log start that its leader epochs have */
-	int64_t mark_offset;  /* the log start that it makes durable; 0: none */
+	int64_t mark_offset;  /* the log start that it makes durable, with SYNC_START_MARK */
 	uint64_t truncations; /* of the log, when it began */
 	struct list_node named;
 	enum sync_class sync_class;
@@ -326,8 +326,9 @@ static int job_prepare(struct sync_job *job)
 	struct log_sync *sync = &log->sync;
 	unsigned wanted = sync->wanted;
 	/* A flush takes long, and may fail on a full disk: what is waited for goes ahead. */
-	bool flushes = sync->flush_offset >= 0 && !sync->is_flush_paused &&
-		       !(wanted & (SYNC_BARRIER | SYNC_AWAITED | SYNC_LOCAL_START));
+	bool flushes =
+		sync->flush_offset >= 0 && !sync->is_flush_paused &&
+		!(wanted & (SYNC_BARRIER | SYNC_AWAITED | SYNC_LOCAL_START | SYNC_START_MARK));
 	int rc = 0;
 
 	if (sync->is_cut_pending) {
@@ -363,8 +364,7 @@ static int job_prepare(struct sync_job *job)
 		return rc;
 	if (job->has_renames || (wanted & ~SYNC_EPOCHS) || (has_records && log->has_new_files))
 		job->dir = xstrdup(log->path);
-	if (job->dir)
-		job->mark_offset = sync->start_offset;
+	job->mark_offset = sync->start_offset;
 	if (has_records)
 		log->has_new_files = false;
 	if (list_empty(&sync->named)) {
@@ -529,8 +529,8 @@ static int job_complete(struct sync_job *job)
 	LIST_FOREACH (&job->named, file, struct named_file, link)
 		if (file->kind == NAMED_EPOCHS)
 			epochs_note_stored(log, file->content, job->start_offset);
-	log->synced_start_offset = /* a truncation may have lowered the request */
-		MAX(log->synced_start_offset, MIN(job->mark_offset, log->sync.start_offset));
+	if (job->flags & SYNC_START_MARK) /* a truncation may have lowered the request */
+		log->synced_start_offset = MIN(job->mark_offset, log->sync.start_offset);
 	if (job->sync_offset >= 0)
 		histogram_add(&log->pool->flush_times, job->took_us);
 	if (is_current)
@@ -580,7 +580,8 @@ static bool sync_is_wanted(struct log *log)
 
 static enum sync_class sync_class_of(const struct log *log)
 {
-	if (records_are_due(log) && !log_awaits_sync(log))
+	/* One request can delete from many partitions, whose appends must not queue behind it. */
+	if ((records_are_due(log) || (log->sync.wanted & SYNC_START_MARK)) && !log_awaits_sync(log))
 		return SYNC_CLASS_RECORDS;
 	if (log_awaits_sync(log) || log_acknowledged_end(log) < log->end_offset)
 		return SYNC_CLASS_URGENT;

@@ -115,7 +115,8 @@ static void test_a_deletion_is_acknowledged_after_its_own_sync(void **state)
 	for (int64_t offset = 3; offset <= 7; offset += 4) {
 		assert_int_equal(log_move_start(f->log, offset, NULL), 0);
 		assert_int_equal(log_mark_start(f->log, NULL), 0);
-		assert_true(log_acknowledged_start(f->log) < offset);
+		assert_int_equal(log_acknowledged_start(f->log), -1);
+		assert_false(log_awaits_sync(f->log));
 		run_works(f);
 		assert_int_equal(log_acknowledged_start(f->log), offset);
 	}
