@@ -504,7 +504,8 @@ ben,"Ben","1002",0,2'
 
 	has() { [ "$(kavka consumer "$1.t" --exit --quiet | xargs)" = "$2" ]; }
 	is_refused() { run -4 as ben topics list; }
-	class_of ann ben
+	kavka lab up 1 --port 0 --secure --quiet # its node must get the settings too
+	printf '%s\n' ann ben | kavka lab up --students - --quiet
 	joins ann
 	joins ben
 	mkfifo ann.typed ben.typed

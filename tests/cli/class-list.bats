@@ -117,6 +117,8 @@ refused()
 	previews .user,.email,.status "ann:first@x:enrolled ben:ben@x:unlisted ann3:second@x:enrolled"
 	list Name,Email,kavka Ann,third@x,ann
 	refused "the user ann is Ann, whose 'Email' differs"
+	list Name,Email,kavka Benjamin,ben@x,ben
+	kavka lab up --students list.csv 2>&1 | grep "changes from Ben to Benjamin"
 	list Name,kavka Ann,admin
 	refused "admin cannot be a user name, but admin2 can"
 }

@@ -202,12 +202,13 @@ static bool row_is_student(const struct class_list *list, unsigned row, struct p
 }
 
 static int row_refuse_user(const struct class_list *list, unsigned row,
-			   const struct student *student, const char *what, struct err *err)
+			   const struct student *student, const char *what, const char *remedy,
+			   struct err *err)
 {
 	return err_set(err, E_MALFORMED,
 		       "line %lld: the user %s is %s, whose %s differs: for another student, write "
-		       "an unused user name, and for a correction, choose another --key-column",
-		       (long long)list->lines[row], student->user, student->name, what);
+		       "an unused user name, and for a correction, %s",
+		       (long long)list->lines[row], student->user, student->name, what, remedy);
 }
 
 /* A name does not prove who somebody is, if an id or the address differs. Nor does a user name,
@@ -216,21 +217,26 @@ static int row_check_namesake(const struct class_list *list, unsigned row, struc
 			      const struct student *student, struct err *err)
 {
 	const bool is_by_user = class_key_has_users(list);
+	bool is_confirmed =
+		student_is_numbered(student) || key_equals(student->name, list->names.cells[row]);
 
 	if (!is_by_user && list->key->title && student_cell(stored, student, list->key))
 		return 0;
-	if (is_by_user && !key_equals(student->name, list->names.cells[row]))
-		return row_refuse_user(list, row, student, "name", err);
 	for (const struct class_column *column = list->columns;
 	     column < list->columns + list->column_count; column++) {
 		const char *old = student_cell(stored, student, column);
 
-		if (!old || !cell_is_filled(column, row) || key_equals(old, column->cells[row]) ||
+		if (!old || !cell_is_filled(column, row) || column == list->key ||
 		    (column != list->email && !class_title_is_key(&stored->arena, column->title)))
 			continue;
+		if (key_equals(old, column->cells[row])) {
+			is_confirmed = true;
+			continue;
+		}
 		if (is_by_user)
 			return row_refuse_user(list, row, student,
-					       column_label(&stored->arena, column), err);
+					       column_label(&stored->arena, column),
+					       "choose another --key-column", err);
 		return err_set(err, E_MALFORMED,
 			       "line %lld: %s is enrolled with the '%s' %s, not %s: for another "
 			       "student, name that column with --key-column, and for a correction, "
@@ -238,6 +244,9 @@ static int row_check_namesake(const struct class_list *list, unsigned row, struc
 			       (long long)list->lines[row], student->name, column->title, old,
 			       column->cells[row]);
 	}
+	if (is_by_user && !is_confirmed)
+		return row_refuse_user(list, row, student, "name",
+				       "first enrol the old name with an id or an address", err);
 	return 0;
 }
 

@@ -78,47 +78,97 @@ struct lab_args {
 
 /* The options that shape a new lab, for the tables of `lab up` and `kavka run`. */
 #define OPTS_SETUP(brokers_default, port_default) \
-	{"brokers", OPT_INT, AT(brokers), .arg = "count", .brief = 'n', .value = brokers_default, \
-	 .min = 1, .max = LAB_ENDS_MAX - 1, .help = "The number of brokers."}, \
-	{"topic", OPT_LIST, AT(topics), .arg = "topic", .brief = 't', \
-	 .summary = "A topic to create, such as orders:3", \
-	 .help = "A topic to create, as name[:partitions[:replicas]][:key=value...]; may be " \
-		 "repeated."}, \
-	{"config", OPT_LIST, AT(configs), .arg = "key=value", \
-	 .help = "A config for all nodes; may be repeated."}, \
-	{"port", OPT_INT, AT(port), .arg = "port", .min = 0, .max = 65535, \
-	 .summary = "The port of the first broker", \
-	 .help = "The port of the first broker, with the others on consecutive ports; 0 picks " \
-		 "free ports. Defaults to " port_default "."}, \
-	{"registry", OPT_FLAG, AT(registry), .help = "Also run a schema registry."}, \
-	{"registry-port", OPT_INT, AT(registry_port), .arg = "port", .min = 1, .max = 65535, \
-	 .help = "Also run a schema registry, on this port."}, \
-	{"secure", OPT_FLAG, AT(secure), \
-	 .summary = "Require authentication", \
-	 .help = "Require clients to use TLS and authenticate as admin, alice or bob."}, \
-	{"tiered", OPT_FLAG, AT(tiered), .flags = OPT_OWN, \
-	 .summary = "Enable tiered storage", \
-	 .help = "Enable tiered storage in a directory of the lab, with segments of 1 MiB."}, \
-	{"first-node-id", OPT_INT, AT(first_id), .arg = "id", .value = "1", .min = 0, \
-	 .max = LAB_FIRST_ID_MAX, .help = "The id of the first node; the others follow it."}, \
-	{"controllers", OPT_INT, AT(controllers), .arg = "count", .value = "0", .min = 0, \
-	 .max = LAB_ENDS_MAX - 2, \
-	 .help = "The number of dedicated controllers; by default each broker is also a " \
-		 "controller."}, \
-	{"racks", OPT_STRING, AT(racks), .arg = "names", \
-	 .summary = "Racks for the brokers, such as a,b,c", \
-	 .help = "Racks to assign to the brokers round-robin, such as a,b,c."}, \
-	{"release-version", OPT_STRING, AT(release_version), .arg = "version", \
-	 .help = "The release version that sets the cluster's feature levels; defaults to the " \
-		 "latest."}, \
-	{"apache", OPT_STRING, AT(apache), .arg = "directory", .complete = COMPLETE_FILE, \
-	 .summary = "Run Apache Kafka from this directory", \
-	 .help = "An Apache Kafka installation to run on the nodes instead of kavka."}, \
-	{"apache-nodes", OPT_STRING, AT(apache_nodes), .arg = "nodes", .needs = "apache", \
-	 .help = "The nodes that run Apache Kafka, such as 2,3; defaults to all."}, \
-	{"direct", OPT_FLAG, AT(direct), \
-	 .help = "Let clients connect directly to the brokers, at full speed; their traffic " \
-		 "cannot be delayed or partitioned."}
+	{"brokers", \
+	 OPT_INT, \
+	 AT(brokers), \
+	 .arg = "count", \
+	 .brief = 'n', \
+	 .value = brokers_default, \
+	 .min = 1, \
+	 .max = LAB_ENDS_MAX - 1, \
+	 .help = "The number of brokers."}, \
+		{"topic", \
+		 OPT_LIST, \
+		 AT(topics), \
+		 .arg = "topic", \
+		 .brief = 't', \
+		 .summary = "A topic to create, such as orders:3", \
+		 .help = "A topic to create, as name[:partitions[:replicas]][:key=value...]; may " \
+			 "be " \
+			 "repeated."}, \
+		{"config", OPT_LIST, AT(configs), .arg = "key=value", \
+		 .help = "A config for all nodes; may be repeated."}, \
+		{"port", \
+		 OPT_INT, \
+		 AT(port), \
+		 .arg = "port", \
+		 .min = 0, \
+		 .max = 65535, \
+		 .summary = "The port of the first broker", \
+		 .help = "The port of the first broker, with the others on consecutive ports; 0 " \
+			 "picks " \
+			 "free ports. Defaults to " port_default "."}, \
+		{"registry", OPT_FLAG, AT(registry), .help = "Also run a schema registry."}, \
+		{"registry-port", \
+		 OPT_INT, \
+		 AT(registry_port), \
+		 .arg = "port", \
+		 .min = 1, \
+		 .max = 65535, \
+		 .help = "Also run a schema registry, on this port."}, \
+		{"secure", OPT_FLAG, AT(secure), .summary = "Require authentication", \
+		 .help = "Require clients to use TLS and authenticate as admin, alice or bob."}, \
+		{"tiered", \
+		 OPT_FLAG, \
+		 AT(tiered), \
+		 .flags = OPT_OWN, \
+		 .summary = "Enable tiered storage", \
+		 .help = "Enable tiered storage in a directory of the lab, with segments of 1 " \
+			 "MiB."}, \
+		{"first-node-id", \
+		 OPT_INT, \
+		 AT(first_id), \
+		 .arg = "id", \
+		 .value = "1", \
+		 .min = 0, \
+		 .max = LAB_FIRST_ID_MAX, \
+		 .help = "The id of the first node; the others follow it."}, \
+		{"controllers", \
+		 OPT_INT, \
+		 AT(controllers), \
+		 .arg = "count", \
+		 .value = "0", \
+		 .min = 0, \
+		 .max = LAB_ENDS_MAX - 2, \
+		 .help = "The number of dedicated controllers; by default each broker is also a " \
+			 "controller."}, \
+		{"racks", \
+		 OPT_STRING, \
+		 AT(racks), \
+		 .arg = "names", \
+		 .summary = "Racks for the brokers, such as a,b,c", \
+		 .help = "Racks to assign to the brokers round-robin, such as a,b,c."}, \
+		{"release-version", OPT_STRING, AT(release_version), .arg = "version", \
+		 .help = "The release version that sets the cluster's feature levels; defaults " \
+			 "to the " \
+			 "latest."}, \
+		{"apache", \
+		 OPT_STRING, \
+		 AT(apache), \
+		 .arg = "directory", \
+		 .complete = COMPLETE_FILE, \
+		 .summary = "Run Apache Kafka from this directory", \
+		 .help = "An Apache Kafka installation to run on the nodes instead of kavka."}, \
+		{"apache-nodes", \
+		 OPT_STRING, \
+		 AT(apache_nodes), \
+		 .arg = "nodes", \
+		 .needs = "apache", \
+		 .help = "The nodes that run Apache Kafka, such as 2,3; defaults to all."}, \
+		{"direct", OPT_FLAG, AT(direct), \
+		 .help = "Let clients connect directly to the brokers, at full speed; their " \
+			 "traffic " \
+			 "cannot be delayed or partitioned."}
 
 /* ---- lab.c ---- */
 
@@ -165,6 +215,12 @@ MUST_USE int up_start(const struct lab *lab, uint64_t nodes, struct err *err);
 /* The agent starts nodes with its own binary, even after an upgrade has replaced the file. */
 void up_warn_of_other_binary(struct run *run, const struct lab *lab,
 			     const struct lab_status *status);
+
+/* ---- steps.c ---- */
+
+/* Restarts the nodes that are running, one after the other. */
+MUST_USE int step_restart_running(struct run *run, const struct lab *lab,
+				  const struct lab_status *status, struct err *err);
 
 /* ---- inject.c ---- */
 
@@ -246,8 +302,8 @@ MUST_USE int lab_topics_create(const struct lab *lab, const struct lab_topics *t
 
 struct node_view {
 	bool has_answered;
-	uint64_t brokers;  /* that it sees alive */
-	bool is_leader;    /* of the metadata quorum, as it says itself */
+	uint64_t brokers;                /* that it sees alive */
+	bool is_leader;                  /* of the metadata quorum, as it says itself */
 	char quorum_fault[ERR_TEXT_MAX]; /* as the leader tells it; "": none */
 };
 

@@ -218,6 +218,18 @@ static int restart_one(struct run *run, const struct lab *lab, const struct lab_
 	return rc < 0 ? rc : step_ready(run, lab, END_BIT(node->end), err);
 }
 
+int step_restart_running(struct run *run, const struct lab *lab, const struct lab_status *status,
+			 struct err *err)
+{
+	uint64_t running = nodes_in(lab, status, IN(RUNNING));
+	int rc = 0;
+
+	for (unsigned i = 0; i < lab->node_count && rc == 0; i++)
+		if (running & END_BIT(lab->nodes[i].end))
+			rc = restart_one(run, lab, &lab->nodes[i], err);
+	return rc;
+}
+
 /* --apache and --kavka: nodes run another program from their next start on. */
 static int restart_change(const struct run *run, struct lab *lab, const struct lab_args *args,
 			  uint64_t nodes, struct err *err)
