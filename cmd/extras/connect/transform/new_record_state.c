@@ -6,6 +6,7 @@
 
 #include "base/map.h"
 #include "cmd/extras/connect/debezium.h"
+#include "cmd/extras/connect/policy.h"
 
 #define MODE "delete.tombstone.handling.mode"
 #define PURPOSE "source field insertion"
@@ -309,8 +310,10 @@ static int drop_listed(const struct unwrap *u, const struct map *names, size_t c
 
 	if (rc < 0 || (u->drops_only_optional && projection->schema->field_count == value->count))
 		return rc;
-	return projection_finish(projection, projection_fields(projection, value, true, arena),
-				 value, err);
+	return projection_finish(
+		projection,
+		projection_fields(projection, value, !connect_policy->keeps_nulls, arena), value,
+		err);
 }
 
 static int unwrap_drop_fields(const struct unwrap *u, size_t count, struct data_record *record,

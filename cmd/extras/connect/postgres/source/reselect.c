@@ -117,8 +117,27 @@ static int row_query(struct cdc_source *source, const struct cdc_table *table,
 /* Whether null can stand for a value of a row that is gone, until its delete is streamed. */
 static bool admits_null(struct cdc_source *source, const struct cdc_column *column)
 {
-	return source->config.is_strict && column->value_codec.schema->is_optional &&
-	       !has_placeholder(source, column);
+	return source->config.is_strict && !strchr(source->config.skipped_ops, 'd') &&
+	       column->value_codec.schema->is_optional && !has_placeholder(source, column);
+}
+
+/* For a query without a result: E_NOT_FOUND if the row is gone, E_AUTH if it may be hidden. */
+static int explain_absence(struct cdc_source *source, const struct cdc_table *table,
+			   struct err *err)
+{
+	const char *oid = arena_printf(&source->arena, "%u", table->oid);
+	struct pg *pg = &source->sql;
+	PGresult *result;
+	int rc = pg_query(pg, "SELECT row_security_active($1::oid)", &oid, 1, &result, err);
+
+	if (rc < 0)
+		return rc;
+	if (*pg->lib->PQgetvalue(result, 0, 0) == 't')
+		rc = err_set(err, E_AUTH, "row-level security may hide the row (grant BYPASSRLS)");
+	else
+		rc = err_set(err, E_NOT_FOUND, "the row no longer exists");
+	pg->lib->PQclear(result);
+	return rc;
 }
 
 static int cells_read(struct cdc_source *source, const struct cdc_table *table,
@@ -139,11 +158,12 @@ static int cells_read(struct cdc_source *source, const struct cdc_table *table,
 	if (rc < 0)
 		return rc;
 	if (lib->PQntuples(result) == 0)
-		rc = err_set(err, E_NOT_FOUND, "the row no longer exists");
+		rc = explain_absence(source, table, err);
 	for (size_t i = 0; i < count; i++) {
 		struct cdc_cell *cell = &change->after.cells[missing[i]];
 
-		if (rc == 0 || admits_null(source, &table->columns[missing[i]]))
+		if (rc == 0 ||
+		    (rc == E_NOT_FOUND && admits_null(source, &table->columns[missing[i]])))
 			*cell = (struct cdc_cell){0};
 		if (rc == 0 && !lib->PQgetisnull(result, 0, (int)i))
 			cell->text =
