@@ -118,6 +118,10 @@ refused()
 	list Name,Email,kavka Ann,third@x,ann
 	refused "the user ann is Ann, whose 'Email' differs"
 	list Name,Email,kavka Benjamin,ben@x,ben
+	refused "first enrol the old name with an id"
+	list Name,ID,kavka Ben,7,ben
+	kavka lab up --students list.csv
+	list Name,ID,kavka Benjamin,7,ben
 	kavka lab up --students list.csv 2>&1 | grep "changes from Ben to Benjamin"
 	list Name,kavka Ann,admin
 	refused "admin cannot be a user name, but admin2 can"

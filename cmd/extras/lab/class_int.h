@@ -183,8 +183,8 @@ const char *class_record_now(struct arena *a);
 /* STEM-DATE and the suffix, with a number if that file exists. */
 const char *class_record_new_path(struct arena *a, const char *stem, const char *suffix);
 /* From its next start, each node keeps records for a year and syncs them, unless its config file
- * says otherwise. Sets *has_added if it changes a file. */
-MUST_USE int class_record_add_defaults(const struct lab *lab, bool *has_added, struct err *err);
+ * says otherwise. */
+MUST_USE int class_record_add_defaults(const struct lab *lab, struct err *err);
 
 /* ---- class_user.c ---- */
 

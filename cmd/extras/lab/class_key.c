@@ -230,7 +230,7 @@ static int row_check_namesake(const struct class_list *list, unsigned row, struc
 		    (column != list->email && !class_title_is_key(&stored->arena, column->title)))
 			continue;
 		if (key_equals(old, column->cells[row])) {
-			is_confirmed = true;
+			is_confirmed |= column != list->email; /* a family may share one */
 			continue;
 		}
 		if (is_by_user)
@@ -246,7 +246,7 @@ static int row_check_namesake(const struct class_list *list, unsigned row, struc
 	}
 	if (is_by_user && !is_confirmed)
 		return row_refuse_user(list, row, student, "name",
-				       "first enrol the old name with an id or an address", err);
+				       "first enrol the old name with an id", err);
 	return 0;
 }
 

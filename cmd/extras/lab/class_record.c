@@ -272,7 +272,7 @@ int class_record_list_finals(const struct lab *lab, struct class_lessons *lesson
 }
 
 /* Appends, because the teacher may have edited the file. */
-static int defaults_append(struct arena *a, const char *path, bool *has_added, struct err *err)
+static int defaults_append(struct arena *a, const char *path, struct err *err)
 {
 	const char *added = "";
 	struct props config;
@@ -290,19 +290,17 @@ static int defaults_append(struct arena *a, const char *path, bool *has_added, s
 					     class_defaults[i].value);
 	if (rc == 0 && *added)
 		rc = secure_write(path, arena_printf(a, "%s\n%s", text, added), err);
-	*has_added |= *added != '\0';
 	props_fini(&config);
 	free(text);
 	return rc;
 }
 
-int class_record_add_defaults(const struct lab *lab, bool *has_added, struct err *err)
+int class_record_add_defaults(const struct lab *lab, struct err *err)
 {
 	int rc = 0;
 
 	for (unsigned i = 0; i < lab->node_count && rc == 0; i++)
-		rc = defaults_append(lab->arena,
-				     lab_node_path(lab, lab->nodes[i].id, "server.properties"),
-				     has_added, err);
+		rc = defaults_append(
+			lab->arena, lab_node_path(lab, lab->nodes[i].id, "server.properties"), err);
 	return rc;
 }

@@ -194,7 +194,7 @@ static int up_do(struct run *run, struct lab *lab, const struct lab_args *args, 
 	struct lab_status status;
 	struct subprocess agent;
 	struct err warning = {0};
-	bool is_new = !lab_exists(lab), has_new_config = false;
+	bool is_new = !lab_exists(lab);
 	int rc = is_new && args->dir ? up_check_dir(lab, err) : 0;
 
 	if (rc < 0)
@@ -213,13 +213,13 @@ static int up_do(struct run *run, struct lab *lab, const struct lab_args *args, 
 	if (rc == 0 && !is_new)
 		rc = up_check(run, lab, args, err);
 	if (rc == 0 && (args->students || class_has_students(lab)))
-		rc = class_record_add_defaults(lab, &has_new_config, err);
+		rc = class_record_add_defaults(lab, err);
 	if (rc == 0)
 		rc = ask_status(lab, &status, err);
 	if (rc == 0)
 		up_warn_of_other_binary(run, lab, &status);
 	/* Not once the class has begun: that would interrupt a lesson. */
-	if (rc == 0 && status.is_up && has_new_config && !class_has_students(lab)) {
+	if (rc == 0 && status.is_up && args->students && !class_has_students(lab)) {
 		output_note(run, "restarting the nodes with the settings for a class");
 		rc = step_restart_running(run, lab, &status, err);
 	}
@@ -340,7 +340,7 @@ static int add_do(struct run *run, struct lab *lab, const struct lab_args *args,
 	rc = setup_more(lab, args, err);
 	*added = lab_node_mask(lab) & ~before;
 	if (rc == 0 && class_has_students(lab))
-		rc = class_record_add_defaults(lab, &(bool){false}, err);
+		rc = class_record_add_defaults(lab, err);
 	if (rc == 0)
 		rc = ask(lab, NULL, err, "load");
 	if (rc == 0)
