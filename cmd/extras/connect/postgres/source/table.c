@@ -486,30 +486,36 @@ static int row_convert(const struct builder *b, const struct cdc_tuple *tuple, s
 }
 
 /* A key column outside the replica identity is null in an old row, whose key would then delete
- * another row's records and leave its own. An update has the column in its new row. The old row can
- * be a partition's, whose identity differs from that of the table. */
-static int complete_old_key(const struct builder *b, const struct cdc_tuple *before,
-			    const struct cdc_tuple *after, struct err *err)
+ * another row's records and leave its own. So such a row loses its key if an update keeps the known
+ * part of it, and is an error otherwise. The old row can be a partition's, whose identity differs
+ * from that of the table. */
+static int check_old_key(const struct builder *b, const struct cdc_tuple *before,
+			 const struct cdc_tuple *after, struct data_value *key, struct err *err)
 {
 	const struct cdc_table *table = b->table;
 	size_t count = before->cells && table->key_schema ? table->key_schema->field_count : 0;
+	const struct cdc_column *missing = NULL;
+	bool is_deleted = !after->cells;
 
 	for (size_t i = 0; i < count; i++) {
 		size_t index = table->key_columns[i];
 		const struct cdc_column *column = &table->columns[index];
+		struct str old = before->cells[index].text;
 
-		if (before->cells[index].text.data || (column->is_identity && column->is_optional))
-			continue;
-		if (after->cells)
-			before->cells[index] = after->cells[index];
-		else if (!strchr(b->config->skipped_ops, 'd'))
-			return err_set(
-				err, E_MALFORMED,
-				"a delete lacks the key column %s (set REPLICA IDENTITY FULL, also "
-				"on partitions; skip the earlier deletes with " SKIPPING
-				", or give them a wrong key with " LENIENT ")",
-				column_id(b, column));
+		if (!old.data && !(column->is_identity && column->is_optional))
+			missing = column;
+		else if (after->cells && !str_eq(old, after->cells[index].text))
+			is_deleted = true;
 	}
+	if (missing && is_deleted && !strchr(b->config->skipped_ops, 'd'))
+		return err_set(
+			err, E_MALFORMED,
+			"a delete or key change lacks the key column %s (set REPLICA IDENTITY "
+			"FULL, also on partitions; skip the earlier ones with " SKIPPING
+			", or give them a wrong key with " LENIENT ")",
+			column_id(b, missing));
+	if (missing && !is_deleted)
+		*key = data_value_null(NULL);
 	return 0;
 }
 
@@ -529,9 +535,9 @@ int cdc_table_convert(struct cdc_table *table, const struct cdc_config *config,
 
 	int rc = admit_nulls(table, after) ? cdc_table_build(table, config, converter, err) : 0;
 
-	if (rc == 0 && config->is_strict)
-		rc = complete_old_key(&b, before, after, err);
 	if (rc == 0)
 		rc = row_convert(&b, before, &rows[0], err);
+	if (rc == 0 && config->is_strict)
+		rc = check_old_key(&b, before, after, &rows[0].key, err);
 	return rc < 0 ? rc : row_convert(&b, after, &rows[1], err);
 }
