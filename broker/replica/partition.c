@@ -204,6 +204,9 @@ void partition_set_metadata(struct partition *p, const struct image_partition *t
 {
 	bool was_leader = p->role == PARTITION_LEADER;
 	bool is_new_epoch = to->leader_epoch > p->leader_epoch;
+	/* In an epoch that this node has missed, the followers may have truncated to another
+	 * leader's log. Their earlier offsets would then commit records that they lack. */
+	bool has_led_throughout = was_leader && to->leader_epoch - 1 <= p->leader_epoch;
 	bool leads;
 
 	partition_set_assigned(p, to);
@@ -225,7 +228,7 @@ void partition_set_metadata(struct partition *p, const struct image_partition *t
 	p->leader_epoch = to->leader_epoch;
 	p->partition_epoch = to->partition_epoch;
 	isr_set(&p->isr, to->replicas.ids, to->replicas.count, to->isr.ids, to->isr.count,
-		is_new_epoch, leads && !was_leader, replica_now_ms(p->set));
+		is_new_epoch, leads && !has_led_throughout, replica_now_ms(p->set));
 	partition_set_min_insync(p);
 	partition_wake(p);
 	if (p->role == PARTITION_OFFLINE && !p->log)

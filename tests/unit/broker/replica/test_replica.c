@@ -647,6 +647,27 @@ static void test_a_lost_leadership_ends_the_wait(void **state)
 	assert_int_equal(p->role, PARTITION_FOLLOWER);
 }
 
+/* Broker 2 leads in an epoch that this node never sees, and broker 3 truncates to its log. */
+static void test_a_missed_epoch_voids_the_followers_offsets(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = orders(w, 1, 3);
+
+	world_append(w, p, 4, -1);
+	assert_int_equal(partition_follower_fetched(p, 3, true, 4, 0, 4, 10), KERR_NONE);
+	world_lead(w, world_id(1), 0, 1);
+	world_apply(w);
+	assert_int_equal(isr_follower(&p->isr, 3)->log_end_offset, 4);
+
+	world_lead(w, world_id(1), 0, 2);
+	world_lead(w, world_id(1), 0, 1);
+	world_isr(w, world_id(1), 0, (int32_t[]){1, 3}, 2);
+	world_apply(w);
+	assert_int_equal(partition_high_watermark(p), 0);
+	assert_int_equal(partition_follower_fetched(p, 3, true, 4, 0, 4, 10), KERR_NONE);
+	assert_int_equal(partition_high_watermark(p), 4);
+}
+
 static void test_a_new_leader_does_not_know_the_end_yet(void **state)
 {
 	struct world *w = *state;
@@ -869,6 +890,7 @@ int main(void)
 		ONE(test_a_fenced_follower_holds_nothing_up),
 		ONE(test_refuses_below_min_insync),
 		ONE(test_a_lost_leadership_ends_the_wait),
+		ONE(test_a_missed_epoch_voids_the_followers_offsets),
 		ONE(test_a_new_leader_does_not_know_the_end_yet),
 		ONE(test_waiters_may_append),
 		TWO(test_a_failed_disk_takes_only_its_partitions),
