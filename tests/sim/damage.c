@@ -826,7 +826,30 @@ static void step_take(struct damage *d, struct sim_node *n, enum step step)
 	}
 }
 
-/* The manual's procedure: fix the disks, start all nodes, and elect the missing leaders. */
+/* A partition with fewer replicas than the damaged topic may have had all of them wiped. */
+static void topic_accept_loss(void *ctx, const struct image_topic *before UNUSED,
+			      const struct image_topic *topic)
+{
+	struct damage *d = ctx;
+
+	for (int32_t i = 0; i < topic->partition_count; i++)
+		if (topic->partitions[i].leader < 0 &&
+		    topic->partitions[i].replicas.count < REPLICAS)
+			client_configure(&d->client, CONFIG_RESOURCE_TOPIC, topic->name,
+					 STR_LIT("unclean.leader.election.enable"), STR_LIT("true"),
+					 ignore_response, d);
+}
+
+static void accept_losses(struct damage *d)
+{
+	const struct image *none = image_empty();
+
+	image_diff_topics(none, checks_newest_image(d->client.sim), topic_accept_loss, d);
+	image_unref(none);
+}
+
+/* The manual's procedure: fix the disks, start all nodes, and elect the missing leaders. As a last
+ * resort, accept the loss of the other topics' records. */
 static void any_order_recover(struct damage *d)
 {
 	struct sim *s = d->client.sim;
@@ -839,6 +862,8 @@ static void any_order_recover(struct damage *d)
 				sim_node_start(n);
 		}
 		damage_wait(d, SETTLE_MS, "the cluster has not recovered");
+		if (d->end_us - sim_now_us(s) < LIMIT_MS * 1000 / 2)
+			accept_losses(d);
 		step_elect(d);
 	}
 }
