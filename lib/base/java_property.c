@@ -46,7 +46,8 @@ static const struct {
 static const struct rule {
 	const char *pattern;
 	const char *variable; /* the property overrides it */
-	bool is_file;         /* skips_missing_ca ignores it if the file is unreadable */
+	bool is_file;         /* it has no effect if the file is unreadable */
+	bool is_ca;           /* likewise, but only with skips_missing_ca */
 	const char *remedy;   /* the property has no effect */
 } rules[] = {
 	/* Logins */
@@ -75,7 +76,7 @@ static const struct rule {
 	{"aws.*", .remedy = "use AWS's environment variables or a profile"},
 
 	/* Trust */
-	{"javax.net.ssl.trustStore", .is_file = true},
+	{"javax.net.ssl.trustStore", .is_ca = true},
 	{.pattern = "javax.net.ssl.trustStorePassword"},
 	{.pattern = "javax.net.ssl.trustStoreType"},
 	{"javax.net.ssl.keyStore*", .remedy = "use the ssl.keystore.* configs"},
@@ -220,7 +221,7 @@ static struct rule rule_of(const struct java_property *p)
 	for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
 		if (fnmatch(rules[i].pattern, p->name, 0) != 0)
 			continue;
-		if (rules[i].is_file && process_policy.skips_missing_ca &&
+		if ((rules[i].is_file || (rules[i].is_ca && process_policy.skips_missing_ca)) &&
 		    access(p->value, R_OK) < 0)
 			return (struct rule){.remedy = "the file is not readable"};
 		return rules[i];
