@@ -28,6 +28,10 @@ enum cdc_publication_mode {
 	CDC_PUBLISH_NONE,
 	CDC_PUBLISH_DISABLED,
 };
+/* The settings that errors suggest for continuing with a loss. */
+#define CDC_LENIENT "event.converting.failure.handling.mode=warn"
+#define CDC_SKIPPING "event.processing.failure.handling.mode=warn"
+
 enum cdc_failure_mode { CDC_FAILURE_FAIL, CDC_FAILURE_WARN, CDC_FAILURE_SKIP, CDC_FAILURE_IGNORE };
 
 enum cdc_rule_kind {

@@ -170,6 +170,13 @@ MUST_USE int cdc_publication_prepare(struct cdc_source *source, struct err *err)
 /* ---- identity.c ---- */
 MUST_USE int cdc_identity_prepare(struct cdc_source *source, struct err *err);
 
+/* ---- old_key.c ---- */
+/* E_MALFORMED if the change lacks part of its old key. If the config accepts that, `old_key`, from
+ * cdc_table_convert(), becomes null. */
+MUST_USE int cdc_old_key_check(const struct cdc_config *config, const struct cdc_table *table,
+			       const struct pgoutput_message *change, struct data_value *old_key,
+			       struct err *err);
+
 /* ---- reselect.c ---- */
 /* Completes the new row of an update, in source->arena. */
 MUST_USE int cdc_reselect(struct cdc_source *source, const struct cdc_table *table,

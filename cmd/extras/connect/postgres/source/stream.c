@@ -248,6 +248,8 @@ static int on_change(struct cdc_source *source, const struct pgoutput_message *m
 		rc = cdc_reselect(source, table, message, err);
 	if (rc == 0 && op)
 		rc = change_convert(source, table, message, rows, err);
+	if (rc == 0 && op)
+		rc = cdc_old_key_check(&source->config, table, message, &rows[0].key, err);
 	if (cdc_skips_row(source, rc, err)) {
 		op = 0;
 		rc = 0;

@@ -10,8 +10,6 @@
 #include <ctype.h>
 
 #define SAY_PLACE "connect/postgres"
-#define LENIENT "event.converting.failure.handling.mode=warn"
-#define SKIPPING "event.processing.failure.handling.mode=warn"
 #define SOURCE_COLUMN "__debezium.source.column."
 
 struct cdc_table *cdc_table_new(uint32_t oid, const char *schema, const char *name)
@@ -285,8 +283,8 @@ static int build_key(const struct builder *b, struct err *err)
 		if (rc < 0)
 			return rc;
 		if (table->identity && !column->is_identity)
-			say_warn("key column %s is not in the replica identity, so deletes lack "
-				 "its value (set REPLICA IDENTITY FULL)",
+			say_warn("key column %s is not in the replica identity, so deletes and "
+				 "updates lack its old value (set REPLICA IDENTITY FULL)",
 				 column_id(b, column));
 	}
 	table->key_schema = NULL;
@@ -396,8 +394,8 @@ static int cell_convert(const struct builder *b, struct cdc_column *column,
 	if (mode == CDC_FAILURE_FAIL || !may_be_null)
 		return err_set(err, E_MALFORMED, "column %s of type %s has %s; %s",
 			       column_id(b, column), column->type.name, why,
-			       may_be_null ? LENIENT " writes null instead"
-					   : SKIPPING " skips such rows");
+			       may_be_null ? CDC_LENIENT " writes null instead"
+					   : CDC_SKIPPING " skips such rows");
 	if (mode == CDC_FAILURE_WARN && !column->has_warned)
 		say_warn("column %s of type %s has %s; such values become null",
 			 column_id(b, column), column->type.name, why);
@@ -485,40 +483,6 @@ static int row_convert(const struct builder *b, const struct cdc_tuple *tuple, s
 	return rc;
 }
 
-/* A key column outside the replica identity is null in an old row, whose key would then delete
- * another row's records and leave its own. So such a row loses its key if an update keeps the known
- * part of it, and is an error otherwise. The old row can be a partition's, whose identity differs
- * from that of the table. */
-static int check_old_key(const struct builder *b, const struct cdc_tuple *before,
-			 const struct cdc_tuple *after, struct data_value *key, struct err *err)
-{
-	const struct cdc_table *table = b->table;
-	size_t count = before->cells && table->key_schema ? table->key_schema->field_count : 0;
-	const struct cdc_column *missing = NULL;
-	bool is_deleted = !after->cells;
-
-	for (size_t i = 0; i < count; i++) {
-		size_t index = table->key_columns[i];
-		const struct cdc_column *column = &table->columns[index];
-		struct str old = before->cells[index].text;
-
-		if (!old.data && !(column->is_identity && column->is_optional))
-			missing = column;
-		else if (after->cells && !str_eq(old, after->cells[index].text))
-			is_deleted = true;
-	}
-	if (missing && is_deleted && !strchr(b->config->skipped_ops, 'd'))
-		return err_set(
-			err, E_MALFORMED,
-			"a delete or key change lacks the key column %s (set REPLICA IDENTITY "
-			"FULL, also on partitions; skip the earlier ones with " SKIPPING
-			", or give them a wrong key with " LENIENT ")",
-			column_id(b, missing));
-	if (missing && !is_deleted)
-		*key = data_value_null(NULL);
-	return 0;
-}
-
 int cdc_table_convert(struct cdc_table *table, const struct cdc_config *config,
 		      struct cdc_converter *converter, const struct cdc_tuple *before,
 		      const struct cdc_tuple *after, struct cdc_row rows[2], struct err *err)
@@ -537,7 +501,5 @@ int cdc_table_convert(struct cdc_table *table, const struct cdc_config *config,
 
 	if (rc == 0)
 		rc = row_convert(&b, before, &rows[0], err);
-	if (rc == 0 && config->is_strict)
-		rc = check_old_key(&b, before, after, &rows[0].key, err);
 	return rc < 0 ? rc : row_convert(&b, after, &rows[1], err);
 }
