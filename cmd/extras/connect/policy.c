@@ -8,7 +8,6 @@ static const struct connect_policy kavka_policy = {
 	.keeps_nulls = true,
 	.keeps_header_digits = true,
 	.refuses_loss = true,
-	.completes_rows = true,
 	.guards_keys = true,
 };
 

@@ -13,10 +13,9 @@ struct connect_policy {
 	bool keeps_nulls;
 	/* A header becomes a number only if that number is printed as the same text. */
 	bool keeps_header_digits;
-	/* A value that cannot be written is an error by default, instead of becoming null. */
+	/* A value that a change lacks is read from its table if a sink needs it. One that cannot be
+	 * read or written is an error by default, instead of becoming null. */
 	bool refuses_loss;
-	/* An unchanged TOAST value is read from the table if a sink could not keep its own copy. */
-	bool completes_rows;
 	/* A column that is masked or excluded may be in a key only if the config says so. */
 	bool guards_keys;
 };

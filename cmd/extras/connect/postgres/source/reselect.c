@@ -15,6 +15,40 @@
 #define VISIBLE_WAIT_MS 5000
 #define VISIBLE_POLL_MS 2
 
+/* Whether commits can wait for this connector's confirmation. Only a superuser or a monitoring role
+ * sees that in pg_stat_replication. */
+static const char is_synchronous_sql[] =
+	"SELECT current_setting('synchronous_standby_names') ~* '[*]|\"" CDC_REPLICATION_NAME "\"'";
+
+/* The columns to read for an update. */
+struct missing_columns {
+	size_t *indexes;
+	size_t count;
+	bool is_needed; /* a sink cannot do without one of them */
+};
+
+/* For a transaction that has stayed invisible. E_AGAIN, unless it may be waiting for the connector,
+ * which confirms it only after the read. */
+static int explain_invisibility(struct cdc_source *source, struct err *err)
+{
+	struct cdc_stream *stream = &source->stream;
+	struct pg *pg = &source->sql;
+	PGresult *result;
+	int rc = pg_query(pg, is_synchronous_sql, NULL, 0, &result, err);
+
+	if (rc < 0)
+		return rc;
+	stream->awaits_connector = *pg->lib->PQgetvalue(result, 0, 0) == 't';
+	pg->lib->PQclear(result);
+	if (!stream->awaits_connector)
+		return err_set(err, E_AGAIN, "transaction %u is not visible yet", stream->xid);
+	return err_set(
+		err, E_INVALID,
+		"transaction %u waits for a synchronous standby, which can be this connector "
+		"(name only other standbys in synchronous_standby_names)",
+		stream->xid);
+}
+
 /* A transaction can be streamed before it is visible, and the row would then be older than the
  * change. A standby streams only what is visible. */
 static int await_visible(struct cdc_source *source, struct err *err)
@@ -31,9 +65,8 @@ static int await_visible(struct cdc_source *source, struct err *err)
 		stream->is_visible = cdc_visibility_includes(&now, stream->xid);
 		if (stream->is_visible)
 			break;
-		if (clock_mono_ms() >= deadline_ms)
-			return err_set(err, E_AGAIN, "transaction %u is not visible yet",
-				       stream->xid);
+		if (stream->awaits_connector || clock_mono_ms() >= deadline_ms)
+			return explain_invisibility(source, err);
 		rc = task_wait(source->context->task, -1, 0, VISIBLE_POLL_MS);
 		if (rc != E_TIMEOUT)
 			return rc;
@@ -56,23 +89,28 @@ static bool has_placeholder(struct cdc_source *source, const struct cdc_column *
 	return cdc_convert_unchanged(&source->converter, &column->value_codec, &placeholder);
 }
 
-static bool is_wanted(struct cdc_source *source, const struct cdc_table *table,
-		      const struct cdc_column *column, const struct pgoutput_message *change)
+static bool is_needed(struct cdc_source *source, const struct cdc_column *column,
+		      const struct pgoutput_message *change)
 {
 	/* An old row comes with a change of the key, after which a sink inserts the new row. */
-	if (connect_policy->completes_rows &&
-	    (change->before.cells || !has_placeholder(source, column)))
-		return true;
+	return connect_policy->refuses_loss &&
+	       (change->before.cells || !has_placeholder(source, column));
+}
+
+static bool is_selected(struct cdc_source *source, const struct cdc_table *table,
+			const struct cdc_column *column)
+{
 	return source->config.reselects &&
 	       cdc_config_includes(&source->config, CDC_INCLUDE_RESELECT,
 				   arena_printf(&source->arena, "%s:%s", table->id, column->name));
 }
 
-/* Sets the indexes of the columns to read. Returns how many. */
-static size_t missing_columns(struct cdc_source *source, const struct cdc_table *table,
-			      const struct pgoutput_message *change, size_t *out)
+static struct missing_columns missing_columns_find(struct cdc_source *source,
+						   const struct cdc_table *table,
+						   const struct pgoutput_message *change)
 {
-	size_t count = 0;
+	struct missing_columns missing = {
+		.indexes = arena_array(&source->arena, table->column_count, sizeof(size_t))};
 
 	for (size_t i = 0; i < table->column_count; i++) {
 		const struct cdc_column *column = &table->columns[i];
@@ -80,10 +118,13 @@ static size_t missing_columns(struct cdc_source *source, const struct cdc_table 
 		if (!change->after.cells[i].is_unchanged || cell_text(change, i).data ||
 		    !column->value_codec.schema || column->mask.data)
 			continue;
-		if (is_wanted(source, table, column, change))
-			out[count++] = i;
+		if (is_needed(source, column, change))
+			missing.is_needed = true;
+		else if (!is_selected(source, table, column))
+			continue;
+		missing.indexes[missing.count++] = i;
 	}
-	return count;
+	return missing;
 }
 
 static int row_query(struct cdc_source *source, const struct cdc_table *table,
@@ -173,6 +214,28 @@ static int cells_read(struct cdc_source *source, const struct cdc_table *table,
 	return rc;
 }
 
+/* Returns 0 if the update is to be emitted without the values. */
+static int on_read_failure(struct cdc_source *source, const struct cdc_table *table, bool is_needed,
+			   int rc, struct err *err)
+{
+	/* Reconnecting lets another standby confirm the transaction. */
+	const int result = source->stream.awaits_connector ? E_AGAIN : E_INVALID;
+
+	/* The delete of a row that is gone follows in the stream. */
+	if (is_needed && source->config.is_strict && rc != E_NOT_FOUND)
+		return err_add(
+			err, result,
+			"cannot read the unchanged TOAST values of %s (REPLICA IDENTITY FULL "
+			"avoids later reads, and " CDC_LENIENT " continues without them)",
+			table->id);
+	rc = err_add(err, result, "cannot reselect columns of %s", table->id);
+	if (source->config.requires_reselect)
+		return rc;
+	task_warn(source->context->task, "%s", err_message(err));
+	*err = (struct err){0};
+	return 0;
+}
+
 int cdc_reselect(struct cdc_source *source, const struct cdc_table *table,
 		 const struct pgoutput_message *change, struct err *err)
 {
@@ -181,40 +244,22 @@ int cdc_reselect(struct cdc_source *source, const struct cdc_table *table,
 	    (change->before.cells && change->before.count != table->column_count))
 		return 0;
 
-	size_t *missing = arena_array(&source->arena, table->column_count, sizeof(*missing));
-	size_t count = missing_columns(source, table, change, missing);
+	const struct missing_columns missing = missing_columns_find(source, table, change);
 	/* While catching up, a failed query must not abort the snapshot's transaction. */
 	bool has_savepoint = source->stream.mode != CDC_FOLLOW;
 	struct pg *pg = &source->sql;
 
-	if (count == 0)
+	if (missing.count == 0)
 		return 0;
 
 	int rc = has_savepoint ? pg_query(pg, "SAVEPOINT reselect", NULL, 0, NULL, err)
 			       : await_visible(source, err);
 
 	if (rc == 0)
-		rc = cells_read(source, table, change, missing, count, err);
-	if (rc == E_AGAIN || rc == E_INTERRUPTED)
+		rc = cells_read(source, table, change, missing.indexes, missing.count, err);
+	if (rc < 0 && rc != E_AGAIN && rc != E_INTERRUPTED)
+		rc = on_read_failure(source, table, missing.is_needed, rc, err);
+	if (rc < 0 || !has_savepoint)
 		return rc;
-	if (rc < 0) {
-		/* The delete of a row that is gone follows in the stream. */
-		bool is_required =
-			source->config.is_strict && !source->config.reselects && rc != E_NOT_FOUND;
-
-		if (is_required)
-			return err_add(err, E_INVALID,
-				       "cannot read the unchanged TOAST values of %s "
-				       "(event.converting.failure.handling.mode=warn continues "
-				       "without them)",
-				       table->id);
-		rc = err_add(err, E_INVALID, "cannot reselect columns of %s", table->id);
-		if (source->config.requires_reselect)
-			return rc;
-		task_warn(source->context->task, "%s", err_message(err));
-		*err = (struct err){0};
-	}
-	if (!has_savepoint)
-		return 0;
 	return pg_query(pg, "ROLLBACK TO reselect; RELEASE reselect", NULL, 0, NULL, err);
 }

@@ -41,7 +41,7 @@ static int open_with(struct pg *pg, const struct task_context *context, bool is_
 		{"keepalives_idle", "30"},
 		{"keepalives_interval", "10"},
 		{"tcp_user_timeout", "60000"},
-		{"application_name", is_replication ? "kavka replication" : "kavka"},
+		{"application_name", is_replication ? CDC_REPLICATION_NAME : "kavka"},
 		{"replication", is_replication ? "database" : NULL},
 		{0},
 	};

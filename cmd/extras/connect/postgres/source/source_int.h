@@ -26,6 +26,8 @@
 
 #define SAY_PLACE "connect/postgres"
 #define UNDEFINED_TABLE "42P01"
+/* The application_name of the replication connection. */
+#define CDC_REPLICATION_NAME "kavka replication"
 /* A poll ends when it reaches either limit. */
 #define CDC_POLL_ROWS_MAX 8192
 #define CDC_POLL_BYTES_MAX (4 << 20)
@@ -57,7 +59,8 @@ struct cdc_stream {
 	/* its BEGIN record is emitted with the first event, which a position can name */
 	bool owes_begin;
 	bool has_refreshed;
-	bool is_visible; /* other sessions are known to see it */
+	bool is_visible;       /* other sessions are known to see it */
+	bool awaits_connector; /* it may stay invisible until the connector confirms it */
 	uint32_t xid;
 	int64_t commit_us;
 	uint64_t begin_lsn;

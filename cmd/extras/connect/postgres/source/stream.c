@@ -293,7 +293,7 @@ static int on_logical_message(struct cdc_source *source, const struct pgoutput_m
 static void on_begin(struct cdc_stream *stream, const struct pgoutput_message *message)
 {
 	stream->is_in_transaction = stream->owes_begin = true;
-	stream->has_refreshed = stream->is_visible = false;
+	stream->has_refreshed = stream->is_visible = stream->awaits_connector = false;
 	stream->xid = message->xid;
 	stream->commit_us = message->commit_us;
 	stream->begin_lsn = message->lsn;
