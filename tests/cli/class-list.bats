@@ -118,13 +118,27 @@ refused()
 	list Name,Email,kavka Ann,third@x,ann
 	refused "the user ann is Ann, whose 'Email' differs"
 	list Name,Email,kavka Benjamin,ben@x,ben
-	refused "first enrol the old name with an id"
+	refused "for the same one, add --rename"
 	list Name,ID,kavka Ben,7,ben
 	kavka lab up --students list.csv
 	list Name,ID,kavka Benjamin,7,ben
 	kavka lab up --students list.csv 2>&1 | grep "changes from Ben to Benjamin"
 	list Name,kavka Ann,admin
 	refused "admin cannot be a user name, but admin2 can"
+}
+
+@test "class list: a numbered account is given a name only on request, and keeps its password" {
+	kavka lab up 1 --port 0 --students 2
+	cp -r "$(find . -type d -name students)" before
+	list Name,kavka Ann,student02 Ben,student03
+	refused "the user student02 is student02, whose name differs" --key-column kavka
+	kavka lab up --students list.csv --key-column kavka --rename
+	previews .user,.name "student01:student01 student02:Ann student03:Ben"
+	cmp before/student02.properties "$(find . -path '*/students/student02.properties')"
+	list Name,ID,kavka Ann,1,student02
+	kavka lab up --students list.csv
+	list Name,ID,kavka Cy,2,student02
+	refused "whose 'ID' differs" --rename
 }
 
 @test "class list: numbered students leave the key to the first list" {

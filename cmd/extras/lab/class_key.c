@@ -207,7 +207,7 @@ static int row_refuse_user(const struct class_list *list, unsigned row,
 {
 	return err_set(err, E_MALFORMED,
 		       "line %lld: the user %s is %s, whose %s differs: for another student, write "
-		       "an unused user name, and for a correction, %s",
+		       "an unused user name, and for the same one, %s",
 		       (long long)list->lines[row], student->user, student->name, what, remedy);
 }
 
@@ -217,8 +217,7 @@ static int row_check_namesake(const struct class_list *list, unsigned row, struc
 			      const struct student *student, struct err *err)
 {
 	const bool is_by_user = class_key_has_users(list);
-	bool is_confirmed =
-		student_is_numbered(student) || key_equals(student->name, list->names.cells[row]);
+	bool is_confirmed = list->renames || key_equals(student->name, list->names.cells[row]);
 
 	if (!is_by_user && list->key->title && student_cell(stored, student, list->key))
 		return 0;
@@ -245,8 +244,7 @@ static int row_check_namesake(const struct class_list *list, unsigned row, struc
 			       column->cells[row]);
 	}
 	if (is_by_user && !is_confirmed)
-		return row_refuse_user(list, row, student, "name",
-				       "first enrol the old name with an id", err);
+		return row_refuse_user(list, row, student, "name", "add --rename", err);
 	return 0;
 }
 

@@ -609,6 +609,7 @@ int class_list_read(struct class_list *out, struct run *run, const struct lab_ar
 		.names.cells = arena_array(a, CLASS_STUDENTS_MAX, sizeof(char *)),
 		.lines = arena_array(a, CLASS_STUDENTS_MAX, sizeof(int64_t)),
 		.is_numbered = !*end,
+		.renames = args->renames,
 	};
 	if (out->is_numbered) {
 		if (count < 1 || count > CLASS_STUDENTS_MAX)

@@ -67,8 +67,9 @@ struct lab_args {
 	int64_t count, delay_ms;
 	bool lose_response;
 	const char *answer, *typed, *students, *encoding, *listen;
-	struct opt_list name_columns; /* this and the next two: of a class list */
+	struct opt_list name_columns; /* this and the next three: of a class list */
 	const char *email_column, *key_column;
+	bool renames;
 	int64_t brokers, controllers, first_id, port, registry_port, lines, step;
 	bool no_profile, force, direct, kavka, secure, registry, tiered;
 	bool follow, warnings, draw, list, check, remove, shows_apache, dry_run, is_final, reopens;
