@@ -236,6 +236,16 @@ static size_t configured_columns(const struct builder *b, size_t *out)
 	return count;
 }
 
+/* A regular expression for a name. It has no backslash, which a properties file would remove. */
+static const char *name_pattern(const struct builder *b, const char *name)
+{
+	char *pattern = arena_strdup(b->arena, name);
+
+	for (char *at = pattern; (at = strpbrk(at, "\\^$|?*+()[]{},;: ")); at++)
+		*at = '.';
+	return pattern;
+}
+
 /* Masks and exclusions apply only to values, so the default key would reveal such a column. */
 static int check_default_key(const struct builder *b, size_t count, struct err *err)
 {
@@ -245,7 +255,7 @@ static int check_default_key(const struct builder *b, size_t count, struct err *
 	for (size_t i = 0; i < count; i++) {
 		const struct cdc_column *column = &b->table->columns[b->table->key_columns[i]];
 
-		text_list_add(&names, "%s", column->name);
+		text_list_add(&names, "%s", name_pattern(b, column->name));
 		if (column->mask.data || column->hash.digest ||
 		    !cdc_config_includes(b->config, CDC_INCLUDE_COLUMN, column_id(b, column)))
 			hidden = column;
@@ -257,7 +267,7 @@ static int check_default_key(const struct builder *b, size_t count, struct err *
 		       "column %s is masked or excluded, but the key would show it (to accept "
 		       "that, add %s:%s to message.key.columns, whose tables are separated by ';'; "
 		       "for a key of other columns, name those, and set REPLICA IDENTITY FULL)",
-		       column_id(b, hidden), b->table->id, names.text);
+		       column_id(b, hidden), name_pattern(b, b->table->id), names.text);
 }
 
 static int build_key(const struct builder *b, struct err *err)
