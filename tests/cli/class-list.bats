@@ -111,14 +111,14 @@ refused()
 @test "class list: a user name that is made up for a latecomer gives nobody's account" {
 	class_of Name,Email Ann,first@x Ben,ben@x
 	list Name,kavka "Ben Other,ben"
-	refused "the user ben is Ben, whose name differs" --key-column kavka
+	refused "the user ben has the name Ben, not Ben Other" --key-column kavka
 	list Name,Email,kavka Ann,first@x,ann Ann,second@x,ann3
 	kavka lab up --students list.csv --key-column kavka
 	previews .user,.email,.status "ann:first@x:enrolled ben:ben@x:unlisted ann3:second@x:enrolled"
 	list Name,Email,kavka Ann,third@x,ann
 	refused "the user ann is Ann, whose 'Email' differs"
 	list Name,Email,kavka Benjamin,ben@x,ben
-	refused "for the same one, add --rename"
+	refused "the same people, add --rename"
 	list Name,ID,kavka Ben,7,ben
 	kavka lab up --students list.csv
 	list Name,ID,kavka Benjamin,7,ben
@@ -130,9 +130,13 @@ refused()
 @test "class list: a numbered account is given a name only on request, and keeps its password" {
 	kavka lab up 1 --port 0 --students 2
 	cp -r "$(find . -type d -name students)" before
+	list Name,kavka Al,student01 Ann,student02
+	refused "line 2: the user student01 has the name student01, not Al" --key-column kavka
+	err_has "line 3: the user student02 has the name student02, not Ann"
+	run -2 kavka lab up --students list.csv --rename
 	list Name,kavka Ann,student02 Ben,student03
-	refused "the user student02 is student02, whose name differs" --key-column kavka
 	kavka lab up --students list.csv --key-column kavka --rename
+	kavka lab up --students 3
 	previews .user,.name "student01:student01 student02:Ann student03:Ben"
 	cmp before/student02.properties "$(find . -path '*/students/student02.properties')"
 	list Name,ID,kavka Ann,1,student02

@@ -319,7 +319,7 @@ bool class_has_students(const struct lab *lab);
 /* Sets the list's key, and finds the enrolled student of each row, whom it marks as listed.
  * `students` is zeroed, and has room for each row. E_MALFORMED: a row's student is unclear. */
 MUST_USE int class_key_match(struct class_list *list, struct class_roster *roster,
-			     struct props *stored, struct arena *a, struct student **students,
+			     struct props *stored, struct run *run, struct student **students,
 			     struct err *err);
 /* Whether the list's key is the column of the lab's own user names. */
 bool class_key_has_users(const struct class_list *list);

@@ -201,24 +201,15 @@ static bool row_is_student(const struct class_list *list, unsigned row, struct p
 	return key_equals(student->name, list->names.cells[row]);
 }
 
-static int row_refuse_user(const struct class_list *list, unsigned row,
-			   const struct student *student, const char *what, const char *remedy,
-			   struct err *err)
-{
-	return err_set(err, E_MALFORMED,
-		       "line %lld: the user %s is %s, whose %s differs: for another student, write "
-		       "an unused user name, and for the same one, %s",
-		       (long long)list->lines[row], student->user, student->name, what, remedy);
-}
-
 /* A name does not prove who somebody is, if an id or the address differs. Nor does a user name,
- * which the teacher may have made up for a latecomer. */
+ * which the teacher may have made up for a latecomer: `is_confirmed` is cleared if only that is
+ * the same. */
 static int row_check_namesake(const struct class_list *list, unsigned row, struct props *stored,
-			      const struct student *student, struct err *err)
+			      const struct student *student, bool *is_confirmed, struct err *err)
 {
 	const bool is_by_user = class_key_has_users(list);
-	bool is_confirmed = list->renames || key_equals(student->name, list->names.cells[row]);
 
+	*is_confirmed = !is_by_user || key_equals(student->name, list->names.cells[row]);
 	if (!is_by_user && list->key->title && student_cell(stored, student, list->key))
 		return 0;
 	for (const struct class_column *column = list->columns;
@@ -229,13 +220,17 @@ static int row_check_namesake(const struct class_list *list, unsigned row, struc
 		    (column != list->email && !class_title_is_key(&stored->arena, column->title)))
 			continue;
 		if (key_equals(old, column->cells[row])) {
-			is_confirmed |= column != list->email; /* a family may share one */
+			*is_confirmed |= column != list->email; /* a family may share one */
 			continue;
 		}
 		if (is_by_user)
-			return row_refuse_user(list, row, student,
-					       column_label(&stored->arena, column),
-					       "choose another --key-column", err);
+			return err_set(
+				err, E_MALFORMED,
+				"line %lld: the user %s is %s, whose '%s' differs: for another "
+				"student, write an unused user name, and for a correction, "
+				"choose another --key-column",
+				(long long)list->lines[row], student->user, student->name,
+				column->title);
 		return err_set(err, E_MALFORMED,
 			       "line %lld: %s is enrolled with the '%s' %s, not %s: for another "
 			       "student, name that column with --key-column, and for a correction, "
@@ -243,9 +238,36 @@ static int row_check_namesake(const struct class_list *list, unsigned row, struc
 			       (long long)list->lines[row], student->name, column->title, old,
 			       column->cells[row]);
 	}
-	if (is_by_user && !is_confirmed)
-		return row_refuse_user(list, row, student, "name", "add --rename", err);
 	return 0;
+}
+
+/* --rename confirms all new names at once, so a refusal shows each of them. */
+static int rows_check(const struct class_list *list, struct props *stored, const struct run *run,
+		      struct student **students, struct err *err)
+{
+	bool has_unconfirmed = false;
+
+	for (unsigned row = 0; row < list->count; row++) {
+		const struct student *student = students[row];
+		bool is_confirmed = true;
+		int rc =
+			student ? row_check_namesake(list, row, stored, student, &is_confirmed, err)
+				: 0;
+
+		if (rc < 0)
+			return rc;
+		if (is_confirmed || list->renames)
+			continue;
+		output_note(run, "line %lld: the user %s has the name %s, not %s",
+			    (long long)list->lines[row], student->user, student->name,
+			    list->names.cells[row]);
+		has_unconfirmed = true;
+	}
+	if (!has_unconfirmed)
+		return 0;
+	return err_set(err, E_MALFORMED,
+		       "the list gives enrolled users other names: for another student, write an "
+		       "unused user name, and if all of them are the same people, add --rename");
 }
 
 static int rows_match(const struct class_list *list, struct class_roster *roster,
@@ -272,8 +294,9 @@ static int rows_match(const struct class_list *list, struct class_roster *roster
 }
 
 int class_key_match(struct class_list *list, struct class_roster *roster, struct props *stored,
-		    struct arena *a, struct student **students, struct err *err)
+		    struct run *run, struct student **students, struct err *err)
 {
+	struct arena *a = &run->arena;
 	const bool trusts_names = list->key == &list->names;
 	int rc = 0;
 
@@ -281,12 +304,11 @@ int class_key_match(struct class_list *list, struct class_roster *roster, struct
 	if (!list->key)
 		rc = key_find(list, a, list->is_numbered ? "" : key_of_class(a, roster, stored),
 			      err);
+	if (rc == 0 && list->renames && !class_key_has_users(list))
+		rc = err_set(err, E_USAGE, "--rename needs --key-column " USER_TITLE);
 	if (rc == 0)
 		rc = class_key_check(list, a, err);
 	if (rc == 0)
 		rc = rows_match(list, roster, stored, students, err);
-	for (unsigned row = 0; row < list->count && rc == 0 && !trusts_names; row++)
-		if (students[row])
-			rc = row_check_namesake(list, row, stored, students[row], err);
-	return rc;
+	return rc < 0 || trusts_names ? rc : rows_check(list, stored, run, students, err);
 }

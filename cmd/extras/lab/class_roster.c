@@ -166,7 +166,7 @@ int roster_merge(struct class_roster *roster, struct props *stored, struct run *
 		 struct class_list *list, struct err *err)
 {
 	struct student **students = arena_array(&run->arena, list->count, sizeof(struct student *));
-	int rc = class_key_match(list, roster, stored, &run->arena, students, err);
+	int rc = class_key_match(list, roster, stored, run, students, err);
 
 	if (rc < 0)
 		return rc;
@@ -175,7 +175,10 @@ int roster_merge(struct class_roster *roster, struct props *stored, struct run *
 		const char *name = list->names.cells[i];
 		struct student *student = students[i];
 
-		if (!student) {
+		/* A numbered account whose holder has been named since. */
+		if (!student && list->is_numbered && (student = roster_find(roster, name))) {
+			student->is_listed = true;
+		} else if (!student) {
 			rc = roster_add(roster, &run->arena, list, i, err);
 			if (rc < 0)
 				return rc;

@@ -12,19 +12,11 @@
 #define AT(field) offsetof(struct lab_args, field)
 
 #define OPTS_LAB \
-	{"name", \
-	 OPT_STRING, \
-	 AT(name), \
-	 .arg = "name", \
-	 .offer_values = offered_labs, \
+	{"name", OPT_STRING, AT(name), .arg = "name", .offer_values = offered_labs, \
 	 .help = "The name of the lab, if there are several; defaults to lab."}, \
-		{"dir", \
-		 OPT_STRING, \
-		 AT(dir), \
-		 .arg = "directory", \
-		 .complete = COMPLETE_FILE, \
-		 .help = "The lab's directory; defaults to $KAVKA_LAB_DIR, then to one under " \
-			 "$XDG_STATE_HOME/kavka/labs or ~/.local/state/kavka/labs."}
+	{"dir", OPT_STRING, AT(dir), .arg = "directory", .complete = COMPLETE_FILE, \
+	 .help = "The lab's directory; defaults to $KAVKA_LAB_DIR, then to one under " \
+		 "$XDG_STATE_HOME/kavka/labs or ~/.local/state/kavka/labs."}
 
 #define OPT_QUIET \
 	{"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data, warnings and errors only."}
@@ -34,7 +26,8 @@ static const struct opt up_opts[] = {
 	OPTS_OUTPUT,
 	OPTS_SETUP("3", "the first free range starting at 9092, 9192 and so on"),
 	{"students", OPT_STRING, AT(students), .arg = "count or file", .flags = OPT_OWN,
-	 .complete = COMPLETE_FILE, .summary = "Enrol students: a number or a CSV file",
+	 .complete = COMPLETE_FILE,
+	 .summary = "Enrol students: a number or a CSV file",
 	 .help = "Enrol this many students, or those in a CSV file, each with a user, a prefix and "
 		 "quotas; implies --secure."},
 	{"encoding", OPT_STRING, AT(encoding), .arg = "name", .flags = OPT_OWN, .needs = "students",
@@ -157,7 +150,8 @@ static const struct opt inject_opts[] = {
 	OPTS_LAB,
 	OPTS_OUTPUT,
 	{"error", OPT_STRING, AT(error), .arg = "name", .complete = COMPLETE_WORDS,
-	 .words = inject_error_names + 1, .summary = "Respond with this error, without executing",
+	 .words = inject_error_names + 1,
+	 .summary = "Respond with this error, without executing",
 	 .help = "Respond with this error, by name or number, without executing the request."},
 	{"delay", OPT_INT, AT(delay_ms), .arg = "ms", .min = 0, .max = LAB_DELAY_MS_MAX,
 	 .unit = OPT_UNIT_MS, .summary = "Delay the response, such as by 2s",
