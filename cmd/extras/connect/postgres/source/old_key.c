@@ -2,10 +2,7 @@
  *
  * Of the old row, the WAL has only the columns of the replica identity, and an update that changes
  * none of them has no old row at all. If the key has other columns, a delete would get the key of
- * another row, and an update would leave its old key undeleted.
- *
- * A change that is published through a partitioned table has the identity of its partition, while
- * the columns are marked according to that of the root. */
+ * another row, and an update would leave its old key undeleted. */
 #include "cmd/extras/connect/postgres/source/source_int.h"
 
 static bool has_old_value(const struct cdc_table *table, size_t index,
@@ -13,11 +10,18 @@ static bool has_old_value(const struct cdc_table *table, size_t index,
 {
 	const struct cdc_column *column = &table->columns[index];
 
-	if (before->cells)
-		return before->cells[index].text.data ||
-		       (column->is_identity && column->is_optional);
-	/* Only a partition omits the old row despite FULL. It has the root's primary key. */
-	return table->identity == 'f' ? column->key_rank > 0 : column->is_identity;
+	if (!before->cells)
+		return column->is_logged;
+	return before->cells[index].text.data || (table->logs_whole_rows && column->is_optional);
+}
+
+const struct cdc_column *cdc_old_key_gap(const struct cdc_table *table,
+					 const struct cdc_tuple *before)
+{
+	for (size_t i = 0; table->key_schema && i < table->key_schema->field_count; i++)
+		if (!has_old_value(table, table->key_columns[i], before))
+			return &table->columns[table->key_columns[i]];
+	return NULL;
 }
 
 int cdc_old_key_check(const struct cdc_config *config, const struct cdc_table *table,
@@ -25,14 +29,12 @@ int cdc_old_key_check(const struct cdc_config *config, const struct cdc_table *t
 		      struct err *err)
 {
 	const bool is_update = change->type == PGOUTPUT_UPDATE;
-	const char *missing = NULL;
 
-	if (!config->is_strict || !table->key_schema ||
-	    (!is_update && change->type != PGOUTPUT_DELETE))
+	if (!config->is_strict || (!is_update && change->type != PGOUTPUT_DELETE))
 		return 0;
-	for (size_t i = 0; i < table->key_schema->field_count; i++)
-		if (!has_old_value(table, table->key_columns[i], &change->before))
-			missing = table->columns[table->key_columns[i]].name;
+
+	const struct cdc_column *missing = cdc_old_key_gap(table, &change->before);
+
 	if (!missing)
 		return 0;
 	/* What is skipped of an update is only the delete that it may imply. */
@@ -43,7 +45,8 @@ int cdc_old_key_check(const struct cdc_config *config, const struct cdc_table *t
 	}
 	return err_set(err, E_MALFORMED,
 		       "%s lacks the old value of the key column %s.%s (set REPLICA IDENTITY FULL, "
-		       "also on partitions; until the earlier changes are read, " CDC_SKIPPING
-		       " skips such deletes and assumes that updates keep their key)",
-		       is_update ? "an update" : "a delete", table->id, missing);
+		       "also on partitions, and until the earlier changes are read " CDC_SKIPPING
+		       ", which skips such deletes and assumes that updates keep their key; if no "
+		       "table needs deletes, set skipped.operations=t,d)",
+		       is_update ? "an update" : "a delete", table->id, missing->name);
 }

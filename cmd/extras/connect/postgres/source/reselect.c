@@ -15,11 +15,6 @@
 #define VISIBLE_WAIT_MS 5000
 #define VISIBLE_POLL_MS 2
 
-/* Whether commits can wait for this connector's confirmation. Only a superuser or a monitoring role
- * sees that in pg_stat_replication. */
-static const char is_synchronous_sql[] =
-	"SELECT current_setting('synchronous_standby_names') ~* '[*]|\"" CDC_REPLICATION_NAME "\"'";
-
 /* The columns to read for an update. */
 struct missing_columns {
 	size_t *indexes;
@@ -27,26 +22,23 @@ struct missing_columns {
 	bool is_needed; /* a sink cannot do without one of them */
 };
 
-/* For a transaction that has stayed invisible. E_AGAIN, unless it may be waiting for the connector,
+/* For a transaction that has stayed invisible. Waiting is futile if it waits for the connector,
  * which confirms it only after the read. */
 static int explain_invisibility(struct cdc_source *source, struct err *err)
 {
 	struct cdc_stream *stream = &source->stream;
-	struct pg *pg = &source->sql;
-	PGresult *result;
-	int rc = pg_query(pg, is_synchronous_sql, NULL, 0, &result, err);
 
-	if (rc < 0)
-		return rc;
-	stream->awaits_connector = *pg->lib->PQgetvalue(result, 0, 0) == 't';
-	pg->lib->PQclear(result);
-	if (!stream->awaits_connector)
-		return err_set(err, E_AGAIN, "transaction %u is not visible yet", stream->xid);
-	return err_set(
-		err, E_INVALID,
-		"transaction %u waits for a synchronous standby, which can be this connector "
-		"(name only other standbys in synchronous_standby_names)",
-		stream->xid);
+	stream->awaits_connector = source->synchrony == CDC_SYNC_NAMED;
+	if (stream->awaits_connector)
+		return err_set(err, E_INVALID,
+			       "the commit of transaction %u waits for this connector (remove it "
+			       "from synchronous_standby_names)",
+			       stream->xid);
+	return err_set(err, E_AGAIN, "transaction %u is not visible yet%s", stream->xid,
+		       source->synchrony == CDC_SYNC_WILDCARD
+			       ? ", as no other standby has confirmed it (see "
+				 "synchronous_standby_names)"
+			       : "");
 }
 
 /* A transaction can be streamed before it is visible, and the row would then be older than the
@@ -89,12 +81,13 @@ static bool has_placeholder(struct cdc_source *source, const struct cdc_column *
 	return cdc_convert_unchanged(&source->converter, &column->value_codec, &placeholder);
 }
 
-static bool is_needed(struct cdc_source *source, const struct cdc_column *column,
-		      const struct pgoutput_message *change)
+static bool is_needed(struct cdc_source *source, const struct cdc_table *table,
+		      const struct cdc_column *column, const struct pgoutput_message *change)
 {
-	/* An old row comes with a change of the key, after which a sink inserts the new row. */
-	return connect_policy->refuses_loss &&
-	       (change->before.cells || !has_placeholder(source, column));
+	/* After a change of the key, a sink inserts the new row. */
+	const bool may_change_key = change->before.cells || cdc_old_key_gap(table, &change->before);
+
+	return connect_policy->refuses_loss && (may_change_key || !has_placeholder(source, column));
 }
 
 static bool is_selected(struct cdc_source *source, const struct cdc_table *table,
@@ -118,7 +111,7 @@ static struct missing_columns missing_columns_find(struct cdc_source *source,
 		if (!change->after.cells[i].is_unchanged || cell_text(change, i).data ||
 		    !column->value_codec.schema || column->mask.data)
 			continue;
-		if (is_needed(source, column, change))
+		if (is_needed(source, table, column, change))
 			missing.is_needed = true;
 		else if (!is_selected(source, table, column))
 			continue;
@@ -218,16 +211,18 @@ static int cells_read(struct cdc_source *source, const struct cdc_table *table,
 static int on_read_failure(struct cdc_source *source, const struct cdc_table *table, bool is_needed,
 			   int rc, struct err *err)
 {
-	/* Reconnecting lets another standby confirm the transaction. */
+	/* The task outlasts the wait for a commit, which an operator or another standby can end. */
 	const int result = source->stream.awaits_connector ? E_AGAIN : E_INVALID;
 
 	/* The delete of a row that is gone follows in the stream. */
-	if (is_needed && source->config.is_strict && rc != E_NOT_FOUND)
-		return err_add(
+	if (is_needed && source->config.is_strict && rc != E_NOT_FOUND &&
+	    !source->config.requires_reselect)
+		return err_set(
 			err, result,
-			"cannot read the unchanged TOAST values of %s (REPLICA IDENTITY FULL "
-			"avoids later reads, and " CDC_LENIENT " continues without them)",
-			table->id);
+			"cannot read the unchanged TOAST values of %s: %s; as a last "
+			"resort, " CDC_LENIENT
+			" continues without them, and REPLICA IDENTITY FULL then avoids such reads",
+			table->id, arena_strdup(&source->arena, err_message(err)));
 	rc = err_add(err, result, "cannot reselect columns of %s", table->id);
 	if (source->config.requires_reselect)
 		return rc;

@@ -10,6 +10,7 @@
 
 #define UNDEFINED_FILE "58P01"
 #define TRANSACTIONS_POLL_MS 100
+#define REPLICATION_NAME "kavka replication"
 #define SERVER_VERSION_MIN 110000
 #define STANDBY_VERSION_MIN 160000
 #define FAILOVER_VERSION_MIN 170000
@@ -41,7 +42,7 @@ static int open_with(struct pg *pg, const struct task_context *context, bool is_
 		{"keepalives_idle", "30"},
 		{"keepalives_interval", "10"},
 		{"tcp_user_timeout", "60000"},
-		{"application_name", is_replication ? CDC_REPLICATION_NAME : "kavka"},
+		{"application_name", is_replication ? REPLICATION_NAME : "kavka"},
 		{"replication", is_replication ? "database" : NULL},
 		{0},
 	};
@@ -334,9 +335,25 @@ int cdc_slot_drop(struct cdc_source *source, struct err *err)
 	return rc;
 }
 
+/* Only a superuser or a monitoring role sees the connection's state in pg_stat_replication. */
+static int synchrony_read(struct cdc_source *source, struct pg *pg, struct err *err)
+{
+	const char *names;
+	int rc = query_row(source, pg, "SELECT lower(current_setting('synchronous_standby_names'))",
+			   &names, 1, err);
+
+	if (rc < 0 || !names)
+		return rc;
+	if (strstr(names, "\"" REPLICATION_NAME "\""))
+		source->synchrony = CDC_SYNC_NAMED;
+	else
+		source->synchrony = strchr(names, '*') ? CDC_SYNC_WILDCARD : CDC_SYNC_NONE;
+	return 0;
+}
+
 /* The stream reports only how far the server has sent. Unless the task is following the stream, its
  * own SQL connection is closed or in the snapshot's transaction, so another one is opened. */
-static int wal_end_read(struct cdc_source *source, struct err *err)
+static int server_measure(struct cdc_source *source, struct err *err)
 {
 	bool is_following = source->phase == CDC_STREAMING && source->stream.mode == CDC_FOLLOW;
 	struct pg other = {0}, *pg = is_following ? &source->sql : &other;
@@ -347,6 +364,8 @@ static int wal_end_read(struct cdc_source *source, struct err *err)
 	if (rc == 0)
 		rc = cdc_visibility_read(pg, &source->arena, &now, err);
 	source->wal_end_lsn = rc == 0 ? now.lsn : 0;
+	if (rc == 0)
+		rc = synchrony_read(source, pg, err);
 	pg_close(&other);
 	if (rc == E_INTERRUPTED || (is_following && !pg_is_connected(pg)))
 		return rc;
@@ -363,7 +382,7 @@ int cdc_slot_measure(struct cdc_source *source, struct err *err)
 		return 0;
 	}
 	if (clock_mono_ms() >= source->measure_ms) {
-		rc = wal_end_read(source, err);
+		rc = server_measure(source, err);
 		source->measure_ms = clock_mono_ms() + source->config.status_interval_ms;
 	}
 

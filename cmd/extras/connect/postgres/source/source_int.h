@@ -26,8 +26,6 @@
 
 #define SAY_PLACE "connect/postgres"
 #define UNDEFINED_TABLE "42P01"
-/* The application_name of the replication connection. */
-#define CDC_REPLICATION_NAME "kavka replication"
 /* A poll ends when it reaches either limit. */
 #define CDC_POLL_ROWS_MAX 8192
 #define CDC_POLL_BYTES_MAX (4 << 20)
@@ -37,6 +35,13 @@ enum cdc_phase {
 	CDC_STREAMING, /* also catching up */
 	CDC_SNAPSHOTTING,
 	CDC_FINISHED, /* snapshot.mode=initial_only */
+};
+
+/* How synchronous_standby_names matches the replication connection. */
+enum cdc_synchrony {
+	CDC_SYNC_NONE,
+	CDC_SYNC_WILDCARD,
+	CDC_SYNC_NAMED,
 };
 
 enum cdc_stream_mode {
@@ -141,11 +146,12 @@ struct cdc_source {
 	struct cdc_snapshot snapshot;
 	struct cdc_incremental incremental;
 	struct cdc_signal_topic signal_topic;
-	uint64_t wal_end_lsn;     /* as last measured for the slot's lag; 0: unknown */
-	int64_t measure_ms;       /* when that is next due */
-	int64_t retry_ms;         /* when the last reconnection was, or the next is, due */
-	int64_t waited_ms;        /* total backoff since a connection was last stable */
-	int64_t slot_deadline_ms; /* for a slot that another process holds; 0: none does */
+	uint64_t wal_end_lsn;         /* as last measured for the slot's lag; 0: unknown */
+	enum cdc_synchrony synchrony; /* measured with it */
+	int64_t measure_ms;           /* when that is next due */
+	int64_t retry_ms;             /* when the last reconnection was, or the next is, due */
+	int64_t waited_ms;            /* total backoff since a connection was last stable */
+	int64_t slot_deadline_ms;     /* for a slot that another process holds; 0: none does */
 };
 
 /* The content of a notification. */
@@ -174,6 +180,9 @@ MUST_USE int cdc_publication_prepare(struct cdc_source *source, struct err *err)
 MUST_USE int cdc_identity_prepare(struct cdc_source *source, struct err *err);
 
 /* ---- old_key.c ---- */
+/* A key column whose old value an update or delete with that old row lacks, or NULL. */
+const struct cdc_column *cdc_old_key_gap(const struct cdc_table *table,
+					 const struct cdc_tuple *before);
 /* E_MALFORMED if the change lacks part of its old key. If the config accepts that, `old_key`, from
  * cdc_table_convert(), becomes null. */
 MUST_USE int cdc_old_key_check(const struct cdc_config *config, const struct cdc_table *table,

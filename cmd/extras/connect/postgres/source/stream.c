@@ -91,7 +91,15 @@ int cdc_stream_report(struct cdc_source *source, struct err *err)
 	if (now_ms < source->stream.status_ms)
 		return 0;
 	source->stream.status_ms = now_ms + source->config.status_interval_ms;
-	return send_status(source, source->config.confirms ? source->stored_lsn : 0, err);
+
+	int rc = send_status(source, source->config.confirms ? source->stored_lsn : 0, err);
+
+	/* A wildcard is meant for physical standbys, and commits must not wait for Kafka's offsets
+	 * instead. A standby without a flushed position is no candidate, and its slot stays where
+	 * it is (syncrep.c, walsender.c). */
+	if (rc == 0 && source->synchrony == CDC_SYNC_WILDCARD)
+		rc = send_status(source, 0, err);
+	return rc;
 }
 
 /* ---- Tables ---------------------------------------------------------------------------------- */

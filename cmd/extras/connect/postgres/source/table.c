@@ -239,11 +239,14 @@ static size_t configured_columns(const struct builder *b, size_t *out)
 /* A regular expression for a name. It has no backslash, which a properties file would remove. */
 static const char *name_pattern(const struct builder *b, const char *name)
 {
-	char *pattern = arena_strdup(b->arena, name);
+	struct text_list pattern = text_list_of(b->arena, "");
 
-	for (char *at = pattern; (at = strpbrk(at, "\\^$|?*+()[]{},;: ")); at++)
-		*at = '.';
-	return pattern;
+	for (; *name; name++)
+		if (strchr("$|?*+()}", *name))
+			text_list_add(&pattern, "[%c]", *name);
+		else
+			text_list_add(&pattern, "%c", strchr("\\^[]{,;:", *name) ? '.' : *name);
+	return pattern.text;
 }
 
 /* Masks and exclusions apply only to values, so the default key would reveal such a column. */
@@ -292,7 +295,7 @@ static int build_key(const struct builder *b, struct err *err)
 				       column_id(b, column), column->type.name);
 		if (rc < 0)
 			return rc;
-		if (table->identity && !column->is_identity)
+		if (table->identity && !table->logs_whole_rows && !column->is_logged)
 			say_warn("key column %s is not in the replica identity, so deletes and "
 				 "updates lack its old value (set REPLICA IDENTITY FULL)",
 				 column_id(b, column));
