@@ -256,6 +256,25 @@ make_certificate()
 	responds 201 '' POST /connectors "{$body, \"tasks\": [], \"type\": \"source\"}"
 }
 
+@test "REST: validation shows a transform's safe default, but Apache's under Apache's name" {
+	local key=transforms.a.replace.null.with.default
+
+	default_and_value()
+	{
+		rest PUT /connector-plugins/FileStreamSource/config/validate \
+			"$(config_json connector.class=FileStreamSource transforms=a \
+				'transforms.a.type=org.apache.kafka.connect.transforms.ReplaceField$Value')" |
+			jq -r --arg key "$key" '.configs[] | select(.value.name == $key) |
+				"\(.definition.default_value) \(.value.value)"'
+	}
+
+	run -0 default_and_value
+	out "true true"
+	CONNECT_OWN_NAME=1 worker_start own standalone
+	run -0 default_and_value
+	out "false false"
+}
+
 @test "REST: the root logger's name is case-insensitive" {
 	worker_start w standalone
 	responds 200 '["root"]' PUT /admin/loggers/ROOT '{"level": "WARN"}'
