@@ -4,6 +4,7 @@
 
 #include "base/text_file.h"
 #include "cmd/extras/connect/convert/json.h"
+#include "cmd/extras/connect/policy.h"
 #include "cmd/extras/connect/transform/chain.h"
 
 #include <stdio.h>
@@ -443,6 +444,30 @@ static void listed_fields_leave_a_key_without_a_schema(UNUSED void **state)
 	transform_chain_free(chain);
 }
 
+static const char *row_without_listed_field(bool is_apache)
+{
+	connect_policy_select(is_apache);
+
+	struct transform_chain *chain = chain_of(UNWRAP "transforms.a.drop.fields.header.name=h");
+	const char *result = chain_result(
+		chain, "header.h=[\"x\"] | value=@envelope {\"after\":{\"x\":1,\"n\":null}}");
+
+	transform_chain_free(chain);
+	connect_policy_select(true);
+	return result;
+}
+
+static void dropping_listed_fields_keeps_a_null_under_kavkas_name(UNUSED void **state)
+{
+	props_set(&schemas, "@envelope",
+		  "{\"type\":\"struct\",\"name\":\"t.Envelope\",\"fields\":["
+		  "{\"type\":\"struct\",\"field\":\"after\",\"fields\":["
+		  "{\"type\":\"int8\",\"optional\":true,\"field\":\"x\"},"
+		  "{\"type\":\"int8\",\"optional\":true,\"default\":5,\"field\":\"n\"}]}]}");
+	assert_non_null(strstr(row_without_listed_field(false), " {\"n\":null} | "));
+	assert_non_null(strstr(row_without_listed_field(true), " {\"n\":5} | "));
+}
+
 static void expect_problem(const char *text, const char *key, const char *part)
 {
 	struct connect_problems problems = {.arena = &arena};
@@ -514,6 +539,7 @@ int main(void)
 		cmocka_unit_test(a_payload_beyond_the_limits_stays_a_string),
 		cmocka_unit_test(a_map_is_not_taken_for_a_struct_of_a_change_event),
 		cmocka_unit_test(listed_fields_leave_a_key_without_a_schema),
+		cmocka_unit_test(dropping_listed_fields_keeps_a_null_under_kavkas_name),
 		cmocka_unit_test(problems_are_named_by_full_keys),
 		cmocka_unit_test(the_number_of_aliases_is_limited),
 		cmocka_unit_test(keys_are_listed_by_alias),
