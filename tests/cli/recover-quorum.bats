@@ -169,6 +169,37 @@ has_records()
 	wait_for 120 has_records orders 60
 }
 
+@test "format: a running controller is no second quorum for static voters, or at the node's own loopback port" {
+	local running=127.0.0.1:${PORTS[0]}
+
+	# The check has a short timeout, which a loaded machine may exceed.
+	refuses_other_port()
+	{
+		rm -rf data2
+		[[ $(node_format 2 --standalone 2>&1) == *"a controller is running at $running"* ]]
+	}
+
+	node_write 1 controller "CONTROLLER://$running" "controller.quorum.bootstrap.servers=$running"
+	node_format 1 --standalone
+	node_start 1
+	wait_for 120 grep -q "is ready" 1.log
+	node_write 2 controller "CONTROLLER://localhost:${PORTS[1]}" \
+		"controller.quorum.bootstrap.servers=$running"
+	wait_for 60 refuses_other_port
+
+	node_write 3 controller "CONTROLLER://localhost:${PORTS[0]}" \
+		"controller.quorum.bootstrap.servers=$running"
+	node_format 3 --standalone
+	[ -e data3/meta.properties ]
+
+	node_write 4 controller "CONTROLLER://127.0.0.1:${PORTS[1]}" \
+		"controller.quorum.voters=1@$running,4@127.0.0.1:${PORTS[1]}"
+	run -1 node_format 4 --standalone
+	out_has "cannot specify controller.quorum.voters"
+	node_format 4
+	node_end TERM 1
+}
+
 @test "recover-quorum: a broker that is ahead refuses, and can then be the source" {
 	local last voters=controller.quorum.voters=1@127.0.0.1:${PORTS[0]}
 
