@@ -556,6 +556,31 @@ break_nodes()
 	[ "$(grep -c "keeping the previous TLS certificates" said)" = 1 ]
 }
 
+@test "tls: a running client reads a changed revocation list, and refuses the broker on it" {
+	local ca=(openssl ca -config ca.cnf -cert server.crt -keyfile server.key -md sha256 -crldays 1)
+
+	printf '%s\n' '[ca]' default_ca=own '[own]' database=index >ca.cnf
+	: >index
+	"${ca[@]}" -gencrl -out crl.pem
+	printf '%s\n' security.protocol=SSL ssl.ca.location=server.crt ssl.key.location=server.key \
+		ssl.certificate.location=server.crt ssl.endpoint.identification.algorithm= \
+		ssl.crl.location=crl.pem >client
+	start
+	"$KAVKA_BIN" topics create t --wait -b "127.0.0.1:$ADMIN_PORT"
+	mkfifo input
+	"$KAVKA_BIN" producer t -b "127.0.0.1:$TLS_PORT" --command-config client <>input 2>said 3>&- &
+	NODES+=($!)
+	echo 1 >input
+	timeout 60 "$KAVKA_BIN" consumer t -b "127.0.0.1:$ADMIN_PORT" --from-beginning -n 1
+	"${ca[@]}" -revoke server.crt
+	"${ca[@]}" -gencrl -out crl.pem
+	# Only a new connection is checked.
+	stop
+	start
+	echo 2 1<>input
+	wait_for 60 grep "certificate revoked" said
+}
+
 @test "tls: a running client reads a renewed certificate for the schema registry" {
 	# looks_up ID: a record with a new schema id causes a request.
 	looks_up()
