@@ -23,8 +23,7 @@ static const char columns_sql[] =
 	"  EXISTS (SELECT FROM pg_publication p WHERE pubname = $2"
 	"   AND (to_jsonb(p) ->> 'pubgencols' = 's' OR EXISTS (SELECT FROM pg_publication_rel r"
 	"    WHERE prpubid = p.oid AND prrelid = $1 AND to_jsonb(r) -> 'prattrs' @> "
-	"to_jsonb(attnum)))),"
-	"  (SELECT relkind FROM pg_class WHERE oid = $1)"
+	"to_jsonb(attnum))))"
 	" FROM pg_attribute a LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum"
 	" WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum";
 enum {
@@ -36,27 +35,8 @@ enum {
 	COLUMN_KEY,
 	COLUMN_GENERATED,
 	COLUMN_HAS_LIST,
-	COLUMN_PUBLISHES_GENERATED,
-	COLUMN_TABLE_KIND
+	COLUMN_PUBLISHES_GENERATED
 };
-
-/* For each column of a partitioned table: whether it is in the identity index or primary key of all
- * partitions that have one, and whether all have REPLICA IDENTITY FULL. Partitions without an
- * identity do not count, because their rows cannot change. pg_partition_tree() would lock them. */
-static const char partitions_sql[] =
-	"WITH RECURSIVE tree (id) AS (SELECT $1::oid"
-	"  UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id),"
-	" leaf AS (SELECT DISTINCT relreplident = 'f' AS is_full, ARRAY(SELECT attname FROM "
-	"pg_index"
-	"   JOIN pg_attribute ON attrelid = indrelid"
-	"    AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])"
-	"   WHERE indrelid = id AND CASE relreplident WHEN 'i' THEN indisreplident"
-	"    ELSE indisprimary END) AS names"
-	"  FROM tree JOIN pg_class c ON c.oid = id WHERE relkind = 'r' AND relreplident <> 'n')"
-	" SELECT attname, bool_and(attname = ANY (names)) FILTER (WHERE names <> '{}'),"
-	"  bool_and(is_full) FROM pg_attribute, leaf"
-	" WHERE attrelid = $1 AND attnum > 0 AND (is_full OR names <> '{}') GROUP BY attname";
-enum { PARTITIONS_COLUMN, PARTITIONS_ARE_INDEXED, PARTITIONS_ARE_FULL };
 
 /* One row for the type, and one for each domain or array below it. */
 static const char type_sql[] =
@@ -310,9 +290,8 @@ static void describe_columns(struct result_row row, struct cdc_table *table)
 	for (size_t i = 0; i < table->column_count; i++) {
 		struct cdc_column *column = &table->columns[i];
 
-		*column = (struct cdc_column){
-			column->name,        column->type_oid,    column->typmod,
-			column->is_identity, .is_optional = true, .is_logged = column->is_identity};
+		*column = (struct cdc_column){column->name, column->type_oid, column->typmod,
+					      column->is_identity, .is_optional = true};
 		/* Both are in the same order, so the first try usually matches. */
 		for (int tries = 0; tries < count; tries++) {
 			row.index = next++ % count;
@@ -323,33 +302,8 @@ static void describe_columns(struct result_row row, struct cdc_table *table)
 			}
 		}
 	}
-	table->logs_whole_rows = table->identity == 'f';
 	describe_absent(row, is_present, table);
 	prefer_identity(table);
-}
-
-/* pgoutput marks the columns according to the root's identity, but that of a row's partition
- * decides what the WAL has. */
-static int describe_partitions(struct pg *pg, const char *oid, struct cdc_table *table,
-			       struct err *err)
-{
-	PGresult *result;
-	int rc = pg_query(pg, partitions_sql, &oid, 1, &result, err);
-
-	if (rc < 0)
-		return rc;
-
-	int count = pg->lib->PQntuples(result);
-
-	for (struct result_row row = {pg->lib, result, 0}; row.index < count; row.index++) {
-		table->logs_whole_rows = *row_text(row, PARTITIONS_ARE_FULL) == 't';
-		for (size_t i = 0; i < table->column_count; i++)
-			if (strcmp(table->columns[i].name, row_text(row, PARTITIONS_COLUMN)) == 0)
-				table->columns[i].is_logged =
-					*row_text(row, PARTITIONS_ARE_INDEXED) == 't';
-	}
-	pg->lib->PQclear(result);
-	return 0;
 }
 
 /* Replaces `columns` by those of the table that has the name now, if there is one. */
@@ -382,18 +336,11 @@ int cdc_catalog_describe(struct pg *pg, const struct cdc_config *config, struct 
 
 	if (rc < 0)
 		return rc;
-
-	const struct result_row first = {pg->lib, result, 0};
-	const bool exists = pg->lib->PQntuples(result) > 0;
-	const bool is_partitioned = exists && *row_text(first, COLUMN_TABLE_KIND) == 'p';
-
-	if (table->columns && !exists)
+	if (table->columns && pg->lib->PQntuples(result) == 0)
 		rc = query_successor(pg, table, config->publication, &result, err);
 	if (rc == 0)
 		describe_columns((struct result_row){pg->lib, result, 0}, table);
 	pg->lib->PQclear(result);
-	if (rc == 0 && table->identity && is_partitioned)
-		rc = describe_partitions(pg, params[0], table, err);
 	for (size_t i = 0; rc == 0 && i < table->column_count; i++)
 		rc = describe_type(pg, &table->arena, &table->columns[i], err);
 	return rc;

@@ -2,25 +2,70 @@
  *
  * Of the old row, the WAL has only the columns of the replica identity, and an update that changes
  * none of them has no old row at all. If the key has other columns, a delete would get the key of
- * another row, and an update would leave its old key undeleted. */
+ * another row, and an update would leave its old key undeleted.
+ *
+ * A change that is published through a partitioned table has the identity of its partition, which
+ * the change does not name. But before a partition's first change, pgoutput describes the root and
+ * then that partition (maybe_send_schema()), so all partitions seen so far are considered. */
 #include "cmd/extras/connect/postgres/source/source_int.h"
 
-static bool has_old_value(const struct cdc_table *table, size_t index,
-			  const struct cdc_tuple *before)
+static bool identity_has(const struct cdc_table *table, const char *name)
 {
-	const struct cdc_column *column = &table->columns[index];
-
-	if (!before->cells)
-		return column->is_logged;
-	return before->cells[index].text.data || (table->logs_whole_rows && column->is_optional);
+	for (size_t i = 0; i < table->identity_count; i++)
+		if (strcmp(table->identity_names[i], name) == 0)
+			return true;
+	return false;
 }
 
-const struct cdc_column *cdc_old_key_gap(const struct cdc_table *table,
-					 const struct cdc_tuple *before)
+/* `origin` is the table itself, or one of its partitions. */
+static void identity_apply(struct cdc_table *table, const struct cdc_table *origin)
 {
-	for (size_t i = 0; table->key_schema && i < table->key_schema->field_count; i++)
-		if (!has_old_value(table, table->key_columns[i], before))
-			return &table->columns[table->key_columns[i]];
+	if (origin->identity == 'f')
+		return;
+	table->logs_whole_rows = false;
+	for (size_t i = 0; table->key_schema && i < table->key_schema->field_count; i++) {
+		const char *name = table->columns[table->key_columns[i]].name;
+
+		if (!identity_has(origin, name))
+			table->unlogged_key = name;
+	}
+}
+
+void cdc_old_key_prepare(struct cdc_table *table, struct map *tables)
+{
+	struct cdc_table *other;
+	bool has_partitions = false;
+
+	if (table->knows_old_keys)
+		return;
+	table->knows_old_keys = table->logs_whole_rows = true;
+	MAP_FOREACH (tables, other, struct cdc_table, node) {
+		/* Without an identity, its rows cannot change. */
+		if (other->root_oid != table->oid || other->identity_count == 0)
+			continue;
+		identity_apply(table, other);
+		has_partitions = true;
+	}
+	if (!has_partitions)
+		identity_apply(table, table);
+	if (table->unlogged_key)
+		say_warn("key column %s.%s is not in the replica identity, so deletes and updates "
+			 "lack its old value (set REPLICA IDENTITY FULL)",
+			 table->id, table->unlogged_key);
+}
+
+const char *cdc_old_key_gap(const struct cdc_table *table, const struct cdc_tuple *before)
+{
+	if (!before->cells)
+		return table->unlogged_key;
+	for (size_t i = 0; table->key_schema && i < table->key_schema->field_count; i++) {
+		size_t index = table->key_columns[i];
+		const struct cdc_column *column = &table->columns[index];
+
+		if (!before->cells[index].text.data &&
+		    !(table->logs_whole_rows && column->is_optional))
+			return column->name;
+	}
 	return NULL;
 }
 
@@ -33,7 +78,7 @@ int cdc_old_key_check(const struct cdc_config *config, const struct cdc_table *t
 	if (!config->is_strict || (!is_update && change->type != PGOUTPUT_DELETE))
 		return 0;
 
-	const struct cdc_column *missing = cdc_old_key_gap(table, &change->before);
+	const char *missing = cdc_old_key_gap(table, &change->before);
 
 	if (!missing)
 		return 0;
@@ -48,5 +93,5 @@ int cdc_old_key_check(const struct cdc_config *config, const struct cdc_table *t
 		       "also on partitions, and until the earlier changes are read " CDC_SKIPPING
 		       ", which skips such deletes and assumes that updates keep their key; if no "
 		       "table needs deletes, set skipped.operations=t,d)",
-		       is_update ? "an update" : "a delete", table->id, missing->name);
+		       is_update ? "an update" : "a delete", table->id, missing);
 }

@@ -28,17 +28,13 @@ static int explain_invisibility(struct cdc_source *source, struct err *err)
 {
 	struct cdc_stream *stream = &source->stream;
 
-	stream->awaits_connector = source->synchrony == CDC_SYNC_NAMED;
-	if (stream->awaits_connector)
-		return err_set(err, E_INVALID,
-			       "the commit of transaction %u waits for this connector (remove it "
-			       "from synchronous_standby_names)",
-			       stream->xid);
-	return err_set(err, E_AGAIN, "transaction %u is not visible yet%s", stream->xid,
-		       source->synchrony == CDC_SYNC_WILDCARD
-			       ? ", as no other standby has confirmed it (see "
-				 "synchronous_standby_names)"
-			       : "");
+	stream->awaits_connector = source->is_awaited;
+	if (!stream->awaits_connector)
+		return err_set(err, E_AGAIN, "transaction %u is not visible yet", stream->xid);
+	return err_set(err, E_INVALID,
+		       "the commit of transaction %u waits for this connector (name only other "
+		       "standbys in synchronous_standby_names)",
+		       stream->xid);
 }
 
 /* A transaction can be streamed before it is visible, and the row would then be older than the

@@ -335,19 +335,24 @@ int cdc_slot_drop(struct cdc_source *source, struct err *err)
 	return rc;
 }
 
-/* Only a superuser or a monitoring role sees the connection's state in pg_stat_replication. */
+/* Only a superuser or a monitoring role sees more than the pids in pg_stat_replication. */
 static int synchrony_read(struct cdc_source *source, struct pg *pg, struct err *err)
 {
-	const char *names;
-	int rc = query_row(source, pg, "SELECT lower(current_setting('synchronous_standby_names'))",
-			   &names, 1, err);
+	static const char sql[] =
+		"SELECT lower(current_setting('synchronous_standby_names')), EXISTS (SELECT pid"
+		" FROM pg_stat_replication EXCEPT SELECT active_pid FROM pg_replication_slots"
+		" WHERE slot_type = 'logical')";
+	const char *row[2] = {0};
+	int rc = query_row(source, pg, sql, row, ARRAY_LEN(row), err);
 
-	if (rc < 0 || !names)
+	if (rc < 0 || !row[0])
 		return rc;
-	if (strstr(names, "\"" REPLICATION_NAME "\""))
-		source->synchrony = CDC_SYNC_NAMED;
-	else
-		source->synchrony = strchr(names, '*') ? CDC_SYNC_WILDCARD : CDC_SYNC_NONE;
+
+	const bool is_named = strstr(row[0], "\"" REPLICATION_NAME "\"");
+	const bool has_physical_standby = str_is(str_of(row[1]), "t");
+
+	source->is_wildcard_standby = !is_named && strchr(row[0], '*');
+	source->is_awaited = is_named || (source->is_wildcard_standby && !has_physical_standby);
 	return 0;
 }
 

@@ -37,13 +37,6 @@ enum cdc_phase {
 	CDC_FINISHED, /* snapshot.mode=initial_only */
 };
 
-/* How synchronous_standby_names matches the replication connection. */
-enum cdc_synchrony {
-	CDC_SYNC_NONE,
-	CDC_SYNC_WILDCARD,
-	CDC_SYNC_NAMED,
-};
-
 enum cdc_stream_mode {
 	CDC_FOLLOW,
 	CDC_CATCH_UP, /* to the snapshot that is open */
@@ -52,7 +45,8 @@ enum cdc_stream_mode {
 
 struct cdc_stream {
 	enum cdc_stream_mode mode;
-	struct map tables; /* by oid, as pgoutput has described them */
+	struct map tables;           /* by oid, as pgoutput has described them */
+	struct cdc_table *described; /* by the last message for a table, if that was no change */
 	uint64_t received_lsn;
 	int64_t status_ms, heartbeat_ms; /* when the next one is due */
 	int64_t blocking_ms;             /* a blocking snapshot is postponed until then */
@@ -146,12 +140,13 @@ struct cdc_source {
 	struct cdc_snapshot snapshot;
 	struct cdc_incremental incremental;
 	struct cdc_signal_topic signal_topic;
-	uint64_t wal_end_lsn;         /* as last measured for the slot's lag; 0: unknown */
-	enum cdc_synchrony synchrony; /* measured with it */
-	int64_t measure_ms;           /* when that is next due */
-	int64_t retry_ms;             /* when the last reconnection was, or the next is, due */
-	int64_t waited_ms;            /* total backoff since a connection was last stable */
-	int64_t slot_deadline_ms;     /* for a slot that another process holds; 0: none does */
+	uint64_t wal_end_lsn;     /* as last measured for the slot's lag; 0: unknown */
+	bool is_wildcard_standby; /* only a * in synchronous_standby_names matches the connector */
+	bool is_awaited;          /* commits wait for it; both are measured with wal_end_lsn */
+	int64_t measure_ms;       /* when that is next due */
+	int64_t retry_ms;         /* when the last reconnection was, or the next is, due */
+	int64_t waited_ms;        /* total backoff since a connection was last stable */
+	int64_t slot_deadline_ms; /* for a slot that another process holds; 0: none does */
 };
 
 /* The content of a notification. */
@@ -180,9 +175,10 @@ MUST_USE int cdc_publication_prepare(struct cdc_source *source, struct err *err)
 MUST_USE int cdc_identity_prepare(struct cdc_source *source, struct err *err);
 
 /* ---- old_key.c ---- */
+/* Call it before the others, for each change of a captured table. `tables` are the stream's. */
+void cdc_old_key_prepare(struct cdc_table *table, struct map *tables);
 /* A key column whose old value an update or delete with that old row lacks, or NULL. */
-const struct cdc_column *cdc_old_key_gap(const struct cdc_table *table,
-					 const struct cdc_tuple *before);
+const char *cdc_old_key_gap(const struct cdc_table *table, const struct cdc_tuple *before);
 /* E_MALFORMED if the change lacks part of its old key. If the config accepts that, `old_key`, from
  * cdc_table_convert(), becomes null. */
 MUST_USE int cdc_old_key_check(const struct cdc_config *config, const struct cdc_table *table,

@@ -97,7 +97,7 @@ int cdc_stream_report(struct cdc_source *source, struct err *err)
 	/* A wildcard is meant for physical standbys, and commits must not wait for Kafka's offsets
 	 * instead. A standby without a flushed position is no candidate, and its slot stays where
 	 * it is (syncrep.c, walsender.c). */
-	if (rc == 0 && source->synchrony == CDC_SYNC_WILDCARD)
+	if (rc == 0 && source->is_wildcard_standby)
 		rc = send_status(source, 0, err);
 	return rc;
 }
@@ -131,7 +131,13 @@ static int on_relation(struct cdc_source *source, const struct pgoutput_message 
 	cdc_table_free(table);
 	table = cdc_table_new(message->relation_oid, message->schema, message->name);
 	map_put(tables, &table->node, &table->oid, sizeof(table->oid));
+	source->stream.described = table;
 	table->identity = message->identity;
+	table->identity_names = arena_array(&table->arena, message->count + 1, sizeof(char *));
+	for (size_t i = 0; i < message->count; i++)
+		if (message->columns[i].is_identity)
+			table->identity_names[table->identity_count++] =
+				arena_strdup(&table->arena, message->columns[i].name);
 	if (!cdc_config_captures(&source->config, table->schema, table->id))
 		return 0;
 	table->column_count = message->count;
@@ -234,7 +240,7 @@ static int change_convert(struct cdc_source *source, struct cdc_table *table,
 static int on_change(struct cdc_source *source, const struct pgoutput_message *message,
 		     uint32_t oid, char op, struct err *err)
 {
-	const struct cdc_stream *stream = &source->stream;
+	struct cdc_stream *stream = &source->stream;
 	struct cdc_table *table = table_find(source, oid);
 	struct cdc_row rows[2];
 	int rc = 0;
@@ -243,9 +249,13 @@ static int on_change(struct cdc_source *source, const struct pgoutput_message *m
 		return err_set(err, E_CORRUPT,
 			       "pgoutput sent a change at " LSN_FORMAT " without %s",
 			       LSN(message->lsn), table ? "a transaction" : "its table");
+	if (stream->described && stream->described != table && op != 't')
+		stream->described->root_oid = oid;
+	stream->described = NULL;
 	/* Debezium does not count these either. */
 	if (!table->columns)
 		return 0;
+	cdc_old_key_prepare(table, &stream->tables);
 
 	bool is_repeated = cdc_position_covers(&source->position, stream->xid,
 					       cdc_event_next(stream->event, message));

@@ -295,10 +295,6 @@ static int build_key(const struct builder *b, struct err *err)
 				       column_id(b, column), column->type.name);
 		if (rc < 0)
 			return rc;
-		if (table->identity && !table->logs_whole_rows && !column->is_logged)
-			say_warn("key column %s is not in the replica identity, so deletes and "
-				 "updates lack its old value (set REPLICA IDENTITY FULL)",
-				 column_id(b, column));
 	}
 	table->key_schema = NULL;
 	if (count == 0)

@@ -23,8 +23,6 @@ struct cdc_column {
 	struct cdc_type type;
 	const char *default_sql; /* may be NULL */
 	bool is_optional;
-	/* An update without an old row has left it unchanged, in whichever partition. */
-	bool is_logged;
 	int key_rank; /* in the primary key or a unique index, from 1; 0: not in it */
 
 	/* Derived. A codec without a schema is not used. */
@@ -48,11 +46,18 @@ struct cdc_table {
 	uint32_t oid;
 	const char *schema, *name, *id; /* the id is "schema.name" */
 	char identity;                  /* pg_class.relreplident, from pgoutput; 0 in a snapshot */
-	bool logs_whole_rows;           /* its identity, or that of each partition, is FULL */
 	struct cdc_column *columns;     /* NULL: not captured */
 	size_t column_count;
 	struct cdc_absent_column *absent;
 	size_t absent_count;
+
+	/* For old_key.c, also if it is not captured. */
+	const char **identity_names; /* of the columns that pgoutput marks */
+	size_t identity_count;
+	uint32_t root_oid;        /* the table that its changes are published as; 0: itself */
+	bool knows_old_keys;      /* the next two are set */
+	bool logs_whole_rows;     /* its identity, or that of each partition, is FULL */
+	const char *unlogged_key; /* a key column that can change without an old row, or NULL */
 
 	/* Derived. */
 	struct str topic;
