@@ -17,55 +17,75 @@ static bool identity_has(const struct cdc_table *table, const char *name)
 	return false;
 }
 
-/* `origin` is the table itself, or one of its partitions. */
-static void identity_apply(struct cdc_table *table, const struct cdc_table *origin)
+/* A key column of `table` that is outside the identity of `origin`, or NULL. */
+static const char *key_outside_identity(const struct cdc_table *table,
+					const struct cdc_table *origin)
 {
-	if (origin->identity == 'f')
-		return;
-	table->logs_whole_rows = false;
-	for (size_t i = 0; table->key_schema && i < table->key_schema->field_count; i++) {
+	if (origin->identity == 'f' || !table->key_schema)
+		return NULL;
+	for (size_t i = 0; i < table->key_schema->field_count; i++) {
 		const char *name = table->columns[table->key_columns[i]].name;
 
 		if (!identity_has(origin, name))
-			table->unlogged_key = name;
+			return name;
 	}
+	return NULL;
+}
+
+/* It is judged at once, because after a migration only the partitions that change are described
+ * again. */
+void cdc_old_key_add_partition(const struct cdc_table *table, struct cdc_table *partition)
+{
+	/* pgoutput applies a publication's column list to a partition by the root's numbers, so it
+	 * can omit a column of the primary key that they share. */
+	const bool has_root_key =
+		table->identity == 'd' && partition->identity == 'd' && table->identity_count > 0;
+	const char *name = key_outside_identity(table, has_root_key ? table : partition);
+
+	/* Without an identity, its rows cannot change. */
+	if (partition->identity_count == 0 && !has_root_key)
+		return;
+	partition->root_oid = table->oid;
+	partition->unlogged_key = name ? arena_strdup(&partition->arena, name) : NULL;
 }
 
 void cdc_old_key_prepare(struct cdc_table *table, struct map *tables)
 {
 	struct cdc_table *other;
+	const char *name = NULL;
 	bool has_partitions = false;
 
 	if (table->knows_old_keys)
 		return;
 	table->knows_old_keys = table->logs_whole_rows = true;
 	MAP_FOREACH (tables, other, struct cdc_table, node) {
-		/* Without an identity, its rows cannot change. */
-		if (other->root_oid != table->oid || other->identity_count == 0)
+		if (other->root_oid != table->oid)
 			continue;
-		identity_apply(table, other);
 		has_partitions = true;
+		table->logs_whole_rows &= other->identity == 'f';
+		if (other->unlogged_key)
+			name = other->unlogged_key;
 	}
-	if (!has_partitions)
-		identity_apply(table, table);
-	if (table->unlogged_key)
+	if (!has_partitions) {
+		table->logs_whole_rows = table->identity == 'f';
+		name = key_outside_identity(table, table);
+	}
+	table->unlogged_key = name ? arena_strdup(&table->arena, name) : NULL;
+	if (name)
 		say_warn("key column %s.%s is not in the replica identity, so deletes and updates "
 			 "lack its old value (set REPLICA IDENTITY FULL)",
-			 table->id, table->unlogged_key);
+			 table->id, name);
 }
 
 const char *cdc_old_key_gap(const struct cdc_table *table, const struct cdc_tuple *before)
 {
+	if (table->logs_whole_rows || !table->key_schema)
+		return NULL;
 	if (!before->cells)
 		return table->unlogged_key;
-	for (size_t i = 0; table->key_schema && i < table->key_schema->field_count; i++) {
-		size_t index = table->key_columns[i];
-		const struct cdc_column *column = &table->columns[index];
-
-		if (!before->cells[index].text.data &&
-		    !(table->logs_whole_rows && column->is_optional))
-			return column->name;
-	}
+	for (size_t i = 0; i < table->key_schema->field_count; i++)
+		if (!before->cells[table->key_columns[i]].text.data)
+			return table->columns[table->key_columns[i]].name;
 	return NULL;
 }
 

@@ -175,7 +175,9 @@ MUST_USE int cdc_publication_prepare(struct cdc_source *source, struct err *err)
 MUST_USE int cdc_identity_prepare(struct cdc_source *source, struct err *err);
 
 /* ---- old_key.c ---- */
-/* Call it before the others, for each change of a captured table. `tables` are the stream's. */
+/* For a partition that pgoutput has described just before a change of the captured `table`. */
+void cdc_old_key_add_partition(const struct cdc_table *table, struct cdc_table *partition);
+/* For each change of a captured table, before the next two. `tables` are the stream's. */
 void cdc_old_key_prepare(struct cdc_table *table, struct map *tables);
 /* A key column whose old value an update or delete with that old row lacks, or NULL. */
 const char *cdc_old_key_gap(const struct cdc_table *table, const struct cdc_tuple *before);

@@ -353,8 +353,8 @@ int cdc_table_build(struct cdc_table *table, const struct cdc_config *config,
 /* ---- Rows ------------------------------------------------------------------------------------ */
 
 /* The catalog is newer than a change, which may have NULL in a column that is NOT NULL by now. Not
- * for an old row, where NULL also stands for a column outside the replica identity. Returns whether
- * a column has become optional. */
+ * for a partial old row, where NULL also stands for a column outside the replica identity. Returns
+ * whether a column has become optional. */
 static bool admit_nulls(struct cdc_table *table, const struct cdc_tuple *tuple)
 {
 	bool has_changed = false;
@@ -506,7 +506,12 @@ int cdc_table_convert(struct cdc_table *table, const struct cdc_config *config,
 		if (after->cells[i].is_unchanged && before->cells[i].text.data)
 			after->cells[i] = before->cells[i];
 
-	int rc = admit_nulls(table, after) ? cdc_table_build(table, config, converter, err) : 0;
+	bool has_changed = admit_nulls(table, after);
+
+	if (table->logs_whole_rows)
+		has_changed |= admit_nulls(table, before);
+
+	int rc = has_changed ? cdc_table_build(table, config, converter, err) : 0;
 
 	if (rc == 0)
 		rc = row_convert(&b, before, &rows[0], err);
