@@ -42,11 +42,10 @@ void cdc_old_key_add_partition(const struct cdc_table *table, struct cdc_table *
 		table->identity == 'd' && partition->identity == 'd' && table->identity_count > 0;
 	const char *name = key_outside_identity(table, has_root_key ? table : partition);
 
-	/* Without an identity, its rows cannot change. */
-	if (partition->identity_count == 0 && !has_root_key)
-		return;
 	partition->root_oid = table->oid;
-	partition->unlogged_key = name ? arena_strdup(&partition->arena, name) : NULL;
+	/* Without an identity, its rows cannot change. */
+	if (name && (partition->identity_count > 0 || has_root_key))
+		partition->unlogged_key = arena_strdup(&partition->arena, name);
 }
 
 void cdc_old_key_prepare(struct cdc_table *table, struct map *tables)

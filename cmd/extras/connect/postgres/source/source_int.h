@@ -175,7 +175,7 @@ MUST_USE int cdc_publication_prepare(struct cdc_source *source, struct err *err)
 MUST_USE int cdc_identity_prepare(struct cdc_source *source, struct err *err);
 
 /* ---- old_key.c ---- */
-/* For a partition that pgoutput has described just before a change of the captured `table`. */
+/* For a partition that pgoutput has described just before a change of `table`. */
 void cdc_old_key_add_partition(const struct cdc_table *table, struct cdc_table *partition);
 /* For each change of a captured table, before the next two. `tables` are the stream's. */
 void cdc_old_key_prepare(struct cdc_table *table, struct map *tables);

@@ -249,7 +249,7 @@ static int on_change(struct cdc_source *source, const struct pgoutput_message *m
 		return err_set(err, E_CORRUPT,
 			       "pgoutput sent a change at " LSN_FORMAT " without %s",
 			       LSN(message->lsn), table ? "a transaction" : "its table");
-	if (table->columns && stream->described && stream->described != table && op != 't')
+	if (stream->described && stream->described != table && op != 't')
 		cdc_old_key_add_partition(table, stream->described);
 	stream->described = NULL;
 	/* Debezium does not count these either. */

@@ -352,18 +352,27 @@ int cdc_table_build(struct cdc_table *table, const struct cdc_config *config,
 
 /* ---- Rows ------------------------------------------------------------------------------------ */
 
-/* The catalog is newer than a change, which may have NULL in a column that is NOT NULL by now. Not
- * for a partial old row, where NULL also stands for a column outside the replica identity. Returns
- * whether a column has become optional. */
-static bool admit_nulls(struct cdc_table *table, const struct cdc_tuple *tuple)
+static bool cell_is_null(const struct cdc_cell *cell)
+{
+	return !cell->text.data && !cell->is_unchanged;
+}
+
+/* The catalog is newer than a change, which may have NULL in a column that is NOT NULL by now. In a
+ * partial old row, NULL also stands for a column outside the replica identity. In a whole one, only
+ * the key counts, so that filling a new column adds no schema that a registry would not let the
+ * final one follow. Returns whether a column has become optional. */
+static bool admit_nulls(struct cdc_table *table, const struct cdc_tuple *before,
+			const struct cdc_tuple *after)
 {
 	bool has_changed = false;
 
-	for (size_t i = 0; i < tuple->count; i++) {
+	for (size_t i = 0; i < table->column_count; i++) {
 		struct cdc_column *column = &table->columns[i];
+		bool is_null = after->cells && cell_is_null(&after->cells[i]);
 
-		if (!tuple->cells[i].text.data && !tuple->cells[i].is_unchanged &&
-		    !column->is_optional && cdc_column_is_used(column))
+		if (before->cells && table->logs_whole_rows && column->key_codec.schema)
+			is_null |= cell_is_null(&before->cells[i]);
+		if (is_null && !column->is_optional && cdc_column_is_used(column))
 			has_changed = column->is_optional = true;
 	}
 	return has_changed;
@@ -506,12 +515,8 @@ int cdc_table_convert(struct cdc_table *table, const struct cdc_config *config,
 		if (after->cells[i].is_unchanged && before->cells[i].text.data)
 			after->cells[i] = before->cells[i];
 
-	bool has_changed = admit_nulls(table, after);
-
-	if (table->logs_whole_rows)
-		has_changed |= admit_nulls(table, before);
-
-	int rc = has_changed ? cdc_table_build(table, config, converter, err) : 0;
+	int rc = admit_nulls(table, before, after) ? cdc_table_build(table, config, converter, err)
+						   : 0;
 
 	if (rc == 0)
 		rc = row_convert(&b, before, &rows[0], err);
