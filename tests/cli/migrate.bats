@@ -993,7 +993,8 @@ migrate_throttled()
 }
 
 @test "migrate: a throttled target gets transactions that end within their timeout" {
-	migrate_throttled 2500 transaction.timeout.ms=4000
+	# A transaction of four source batches takes 3.5 s; all records in one would take 13.
+	migrate_throttled 4000 transaction.timeout.ms=8000
 }
 
 @test "migrate: a throttled target gets no more than it takes within the delivery timeout" {
