@@ -28,6 +28,7 @@ enum cdc_publication_mode {
 	CDC_PUBLISH_NONE,
 	CDC_PUBLISH_DISABLED,
 };
+
 /* The settings that errors suggest for continuing with a loss. */
 #define CDC_LENIENT "event.converting.failure.handling.mode=warn"
 #define CDC_SKIPPING "event.processing.failure.handling.mode=warn"

@@ -109,7 +109,7 @@ int cdc_old_key_check(const struct cdc_config *config, const struct cdc_table *t
 	}
 	return err_set(err, E_MALFORMED,
 		       "%s lacks the old value of the key column %s.%s (set REPLICA IDENTITY FULL, "
-		       "also on partitions, and until the earlier changes are read " CDC_SKIPPING
+		       "also on partitions; for the earlier changes, set " CDC_SKIPPING
 		       ", which skips such deletes and assumes that updates keep their key; if no "
 		       "table needs deletes, set skipped.operations=t,d)",
 		       is_update ? "an update" : "a delete", table->id, missing);
