@@ -175,8 +175,9 @@ int roster_merge(struct class_roster *roster, struct props *stored, struct run *
 		const char *name = list->names.cells[i];
 		struct student *student = students[i];
 
-		/* A numbered account whose holder has been named since. */
-		if (!student && list->is_numbered && (student = roster_find(roster, name))) {
+		if (!student && list->is_numbered && roster_find(roster, name)) {
+			/* A numbered account whose holder has been named since. */
+			student = roster_find(roster, name);
 			student->is_listed = true;
 		} else if (!student) {
 			rc = roster_add(roster, &run->arena, list, i, err);
