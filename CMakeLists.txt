@@ -1,7 +1,7 @@
 # kavka: Apache Kafka rebuilt in C as one multi-call binary. Read top to bottom:
 # options, libraries, lib, broker, commands, extras, kavka, installation, tests.
 cmake_minimum_required(VERSION 4.4)
-project(kavka VERSION 1.0.0 LANGUAGES C
+project(kavka VERSION 1.1.0 LANGUAGES C
 	DESCRIPTION "Apache Kafka's tools and broker as one small binary")
 
 # ---- Options ---------------------------------------------------------------------------------

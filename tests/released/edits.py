@@ -3,7 +3,7 @@
 import re
 
 HEAD = re.compile(r"(\S+): (?:added|changed|text): (.+)")
-EDIT = re.compile(r"((?:\n-.*)+)((?:\n\+.*)*)(?:\n=)?|\n!(.+)")
+EDIT = re.compile(r"((?:\n-.*)+)((?:\n\+.*)*)(?:\n=)?")
 
 
 def without_signs(lines):
@@ -11,17 +11,14 @@ def without_signs(lines):
 
 
 def apply(differences, tree):
-    for head, body in re.findall(r"^([^#\n].*)((?:\n[-+=!].*)*)", differences, re.MULTILINE):
+    for head, body in re.findall(r"^([^#\n].*)((?:\n[-+=].*)*)", differences, re.MULTILINE):
         match = HEAD.fullmatch(head)
         if not match or not body or EDIT.sub("", body):
             raise ValueError(f"malformed difference:\n{head}{body}")
         path = tree / match[1]
         text = path.read_text()
-        for minus, plus, title in EDIT.findall(body):
+        for minus, plus in EDIT.findall(body):
             old, new = without_signs(minus), without_signs(plus)
-            if title:
-                old = f'@test "{title}" {{'
-                new = f"{old}\n\tskip 'its behavior has changed'"
             if old not in text:
                 raise ValueError(f"{match[1]} lacks this text:\n{old}")
             text = text.replace(old, new)

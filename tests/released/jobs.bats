@@ -31,8 +31,6 @@ print(release.binary(pathlib.Path(sys.argv[1])) if release.has_history() else ""
 		is_silent a copy "$T" --to-origin
 		is_silent a consumer "$T" -G "$T" --from-beginning --exit --exec '(cat; echo) >>handled'
 		is_silent a migrate -t "$T" --to "$OTHER" --exclude groups
-		# A release cannot read the backup format of a later one.
-		((count != 3)) || return 0
 		is_silent a backup saved -t "$T"
 		is_silent a restore saved --as "$T-restored" --exclude groups --no-transactions
 	}

@@ -5,7 +5,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-RELEASE = "5f4f15be"
+RELEASE = "7dd16ba1"
 TOP = Path(__file__).resolve().parents[2]
 os.environ["PATH"] = f"{TOP}/build/toolchain:{os.environ['PATH']}"  # as in support/env.sh
 

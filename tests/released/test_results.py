@@ -17,15 +17,15 @@ from outcome import Outcome
 
 def edited(text, differences):
     with tempfile.TemporaryDirectory() as tree:
-        Path(tree, "a.bats").write_text(text)
+        Path(tree, "a.md").write_text(text)
         edits.apply(differences, Path(tree))
-        return Path(tree, "a.bats").read_text()
+        return Path(tree, "a.md").read_text()
 
 
 def judge(output, status):
     tally = results.Tally()
     for result in results.from_tap(output, status):
-        tally.add("a.bats", result)
+        tally.add("a.md", result)
     return tally.passed, tally.failed, tally.skipped
 
 
@@ -42,22 +42,17 @@ class Results(unittest.TestCase):
         self.assertEqual(judge("", 0), (0, 1, 0))
 
     def test_a_difference_replaces_only_its_text(self):
-        differences = "# c\n\na.bats: text: x\n-b\n--c\n+d\n\na.bats: changed: y\n-e\n"
+        differences = "# c\n\na.md: text: x\n-b\n--c\n+d\n\na.md: changed: y\n-e\n"
         self.assertEqual(edited("a b\n-c e\n", differences), "a d \n")
 
     def test_an_entry_covers_every_line_that_its_rule_changes(self):
-        self.assertEqual(edited("a b b c", "a.bats: text: x\n-a\n=\n-b\n+d\n-c\n+e\n"), " d d e")
-
-    def test_a_difference_skips_a_test_by_its_title(self):
-        text = edited('@test "a" {\n}\n@test "ab" {\n}\n', "a.bats: changed: x\n!a\n")
-        self.assertRegex(text, r'^@test "a" {\n\tskip .*\n}\n@test "ab" {\n}\n$')
+        self.assertEqual(edited("a b b c", "a.md: text: x\n-a\n=\n-b\n+d\n-c\n+e\n"), " d d e")
 
     def test_a_difference_must_match(self):
-        for edit in "-b\n+c\n", "!b\n":
-            self.assertRaises(ValueError, edited, "a", f"a.bats: text: x\n{edit}")
+        self.assertRaises(ValueError, edited, "a", "a.md: text: x\n-b\n+c\n")
 
     def test_a_difference_needs_a_text_and_a_reason_of_a_known_kind(self):
-        for differences in "a.bats: text: x\n", "a.bats: flaky: x\n-b\n", "-b\n+c\n":
+        for differences in "a.md: text: x\n", "a.md: flaky: x\n-b\n", "-b\n+c\n":
             self.assertRaises(ValueError, edited, "b", differences)
 
     def test_errors_in_a_junit_report_are_failures(self):

@@ -206,7 +206,7 @@ clients_lane()
 # kavka compared and combined with Apache Kafka's broker and tools.
 apache_lane()
 {
-	local apache_tools apache_broker directories=() releases=() short=()
+	local apache_tools apache_broker directories=() releases=() short=() guides=()
 
 	# Files where the broker determines the output; Java's clients are in the interop suite.
 	apache_tools=(tests/cli/{api-versions,delete-records,offsets}.bats)
@@ -224,6 +224,7 @@ apache_lane()
 	else
 		apache_broker=(tests/cli/{consumer,groups,producer,topics,views}.bats)
 		directories=(kavka-first groups) releases=(2.1) short=(--short)
+		guides=(README.md docs/{data,scripting,tour}.md)
 	fi
 	isolated "answers, kavka and Apache" 400 tests/interop/answers/run
 	! is_full || isolated "answers against a model, Apache broker" 300 \
@@ -261,10 +262,9 @@ apache_lane()
 	isolated "command lines, kavka and Apache" 600 \
 		tests/interop/command-lines/run "$(pick --lines=5 --full)"
 	isolated "regular expressions, kavka and RE2J" 300 tests/interop/re2/run
-	isolated "last release, core commands" 900 tests/released/run --core
+	isolated "last release, guides" 900 tests/released/run "${guides[@]}"
 	isolated "last release, both binaries" 900 tests/released/compare "${short[@]}"
 	isolated "last release, resumed jobs" 300 bats tests/released/jobs.bats
-	! is_full || isolated "last release, other tests" 900 tests/released/run --rest
 }
 
 idle_lane()
