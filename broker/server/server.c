@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "base/file_limit.h"
 #include "base/mem.h"
-#include "base/os/cgroup.h"
 #include "base/say.h"
 #include "clients/login_table.h"
 #include "config/config_exposure.h"
@@ -22,6 +21,7 @@
 #include "server/memory_limit.h"
 #include "server/notify.h"
 #include "server/remote_store.h"
+#include "server/thread_limit.h"
 #include "shard/history.h"
 #include "share/coordinator.h"
 #include "txn/txn.h"
@@ -30,7 +30,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -42,9 +41,6 @@
 
 /* Free on the disk of the metadata log, at a start. */
 #define START_BYTES ((int64_t)64 * 1024)
-
-/* libuv's own limit. */
-#define POOL_THREADS_MAX 1024
 
 /* ---- Log directories ------------------------------------------------------------------------ */
 
@@ -476,36 +472,6 @@ static void server_log_started(const struct server *server)
 		say_info("[KafkaServer id=%d] started (kafka.server.KafkaServer)", id);
 }
 
-/* Sync threads stay, so they take only half of what a limit on processes leaves. The rest is for
- * threads that start later, such as those of remote storage, and for a container's probes. */
-static void server_limit_sync_threads(struct server *server, int64_t pool_thread_count)
-{
-	unsigned shard_count = server->broker.shard_count;
-	int64_t limit = MIN(os_cgroup_pids_limit(""), (int64_t)INT32_MAX), spare;
-	struct rlimit processes;
-
-	if (getrlimit(RLIMIT_NPROC, &processes) == 0 && processes.rlim_cur < (rlim_t)limit)
-		limit = (int64_t)processes.rlim_cur;
-	spare = limit - pool_thread_count - shard_count - 1;
-	server->sync_threads_max = (unsigned)MAX(spare / 2 / (shard_count - 1), (int64_t)1);
-}
-
-/* libuv looks at it when there is the first work for its pool. Who set it knows better. The syncs
- * of logs come on top of num.io.threads, so that a slow disk leaves those to other work. With
- * several disks, as many again allow for one that hangs. */
-static void server_size_pool(struct server *server)
-{
-	int64_t count = config_i64(server->config, CONFIG_NUM_IO_THREADS);
-	size_t dir_count;
-	char text[16];
-
-	(void)config_list(server->config, CONFIG_LOG_DIRS, &dir_count);
-	count += (server->broker.shard_count * (dir_count > 1 ? 2 : 1) - 1) * LOG_POOL_JOBS_MAX;
-	snprintf(text, sizeof(text), "%d", (int)MIN(count, POOL_THREADS_MAX));
-	(void)!setenv("UV_THREADPOOL_SIZE", text, 0);
-	server_limit_sync_threads(server, count);
-}
-
 static int server_report_checked(const struct server_options *options, struct err *err)
 {
 	while (!stop_is_asked()) {
@@ -528,8 +494,9 @@ static int server_start(struct server *server, const struct server_options *opti
 	rc = server_init_shards(server, err);
 	if (rc < 0)
 		return rc;
-	server_size_pool(server);
-	rc = authorizer_new(&server->broker.authorizer, server->config, err);
+	rc = thread_limit_apply(server, err);
+	if (rc == 0)
+		rc = authorizer_new(&server->broker.authorizer, server->config, err);
 	if (rc == 0)
 		rc = remote_store_open(&server->remote_store, server->config, err);
 	if (rc == 0)

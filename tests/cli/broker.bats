@@ -847,3 +847,30 @@ is_throttled()
 	[[ "$output$stderr" != *"process $! "* ]]
 	kill $!
 }
+
+@test "broker: under a limit on processes it has fewer workers, or says that it cannot start" {
+	# The limit counts all processes of a user, and does not apply to root.
+	local dir user=(setpriv --reuid $((50000 + PORT % 10000)) --regid 65534 --clear-groups)
+
+	"${user[@]}" true || skip "needs the privilege to run the broker as another user"
+	dir=$(mktemp -d -p /tmp)
+	chmod 777 "$dir"
+	cp "$KAVKA_BIN" "$dir/kavka"
+	limited()
+	{
+		exec prlimit --nproc="$1" "${user[@]}" "$dir/kavka" broker --listen "$BROKER" \
+			--data "$dir/data" --override kavka.shards=8
+	}
+	run -1 limited 12
+	[[ $output == *"20 threads are needed, but only 11 can start: lower kavka.shards"* ]]
+	limited 30 >out 2>err 3>&- &
+	PID=$!
+	wait_for 60 is_ready_or_gone
+	grep "using 5 workers" err
+	kav_b topics create orders --partitions 16 --wait
+	seq -f %g:x 100 | kav_b producer orders --property parse.key=true --property key.separator=:
+	[ "$(kav_b topics count orders)" = 100 ]
+	stopped TERM
+	rm -r "$dir"
+	[ "$status" -eq 0 ]
+}
