@@ -25,7 +25,8 @@
  *	E_OFFLINE	the disk failed, or a shortage interrupted a change halfway, now or before;
  *			log_options.failed was told which. The log takes no more calls but
  *			accessors, log_read of ranges given before, and log_close, which then only
- *			frees. A failed fsync is always a disk failure, and is never retried.
+ *			frees. A failed fsync is always a disk failure, and is never retried:
+ *			recovery writes the unflushed tail again.
  *	E_OFFSET_RANGE	as said at the function
  *	E_UNCACHED	reads that may not wait for the disk, see `uncached`
  * Refusals of a producer's records are not errors: they are a kafka_error in the result.
@@ -132,6 +133,7 @@ struct log_options {
 	/* If the log has records, the time until its first retention check; 0: the interval. */
 	int64_t first_retention_ms;
 	bool was_clean;			/* the directory's clean-shutdown marker was there */
+	bool has_rebooted;		/* since the log was last open; false if unknown */
 	/* Nothing was here before: a directory without an id is another topic's that is just being
 	 * made, and E_INVALID as well. */
 	bool is_new;

@@ -20,6 +20,7 @@
 #define META_FILE "meta.properties"
 #define CLEAN_FILE ".kafka_cleanshutdown"
 #define CLEAN_FILE_BYTES_MAX 4096
+#define BOOT_FILE ".kavka-boot-id"
 /* Room for a start, its checkpoints and the deletions that follow. */
 #define START_ROOM_BYTES ((int64_t)2 * 1024 * 1024)
 /* A start on a full disk takes half of it. */
@@ -415,6 +416,30 @@ int log_dir_load(struct log_dir *dir, struct err *err)
 
 	for (int i = 0; rc == 0 && i < LOG_DIR_CHECKPOINTS; i++)
 		rc = load_checkpoint(dir, (enum log_dir_checkpoint)i, err);
+	return rc;
+}
+
+/* The file needs no sync: only a reboot can take it from the page cache unwritten, and a file that
+ * is missing or incomplete merely proves none. An earlier boot's must not remain. */
+int log_dir_note_boot(struct log_dir *dir, const char *boot_id, struct err *err)
+{
+	struct env *env = dir->env;
+	char *path = xasprintf("%s/" BOOT_FILE, dir->path), *last_id;
+	size_t id_len = strlen(boot_id), len;
+	int rc, fd;
+
+	if (env_read_file(env, path, id_len, &last_id, &len) == 0) {
+		dir->has_rebooted = strlen(last_id) == id_len && strcmp(last_id, boot_id) != 0;
+		free(last_id);
+	}
+	rc = env->ops->unlink(env, path);
+	rc = rc < 0 && rc != -ENOENT ? err_sys(err, rc, "%s", path) : 0;
+	fd = rc < 0 ? rc : env->ops->open(env, path, ENV_WRITE | ENV_CREATE);
+	if (fd >= 0) {
+		(void)!env_write(env, fd, boot_id, id_len, 0);
+		env->ops->close(env, fd);
+	}
+	free(path);
 	return rc;
 }
 

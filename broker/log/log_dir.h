@@ -58,6 +58,7 @@ struct log_dir {
 	struct log_dir_meta meta;
 	/* fixed after log_dir_load */
 	bool was_clean;
+	bool has_rebooted;		/* log_dir_note_boot() */
 	int64_t broker_epoch;		/* in the clean-shutdown marker; -1: none */
 	struct map checkpoints[LOG_DIR_CHECKPOINTS];
 	struct arena lines; /* of the checkpoints */
@@ -92,6 +93,9 @@ MUST_USE int log_dir_write_meta(struct log_dir *dir, const char *cluster_id, int
 /* Reads the checkpoints and the clean-shutdown marker, and removes the marker. Unreadable
  * checkpoints count as empty, with a warning. -errno. */
 MUST_USE int log_dir_load(struct log_dir *dir, struct err *err);
+/* After log_dir_load(), before any log is opened: sets has_rebooted if the directory was last used
+ * in another boot of the machine, and records this one. `boot_id` "": unknown. -errno. */
+MUST_USE int log_dir_note_boot(struct log_dir *dir, const char *boot_id, struct err *err);
 /* The broker's epoch when it was last shut down, if that was clean in all these directories; -1:
  * not in all, or nobody knows. */
 int64_t log_dirs_broker_epoch(struct log_dir *const *dirs, unsigned count);

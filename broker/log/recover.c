@@ -7,7 +7,10 @@
  *
  * A gap between offsets is no damage: cleaners leave them anywhere, in our log or in the leader's.
  * One gap is: where the end of a segment was lost with the power although the next one was written,
- * as a roll does not wait for the disk. segment_mark() tells the two apart. */
+ * as a roll does not wait for the disk. segment_mark() tells the two apart.
+ *
+ * Until the machine reboots, the scan reads the page cache, which may have more than the disk will
+ * ever get: see recover_rewrite(). */
 #include "base/blocking.h"
 #include "base/err.h"
 #include "base/fault.h"
@@ -38,6 +41,7 @@ struct recovery {
 	int64_t limit_offset;		/* the next segment's base; INT64_MAX: none */
 	bool follows_damage;		/* an earlier segment is damaged */
 	bool is_flushed;		/* it is closed, and below flushed_offset */
+	int64_t flushed_bytes;		/* where its batches below flushed_offset end */
 	struct aborted_txn *old_txns;	/* what its transaction index said */
 	size_t old_txn_count;
 	size_t old_txn_next;		/* those before it end below the scan */
@@ -245,6 +249,8 @@ static int recover_batches(struct recovery *r, struct segment *s)
 		} else if (rc == 1 || rc == E_CORRUPT || rc == E_SHORT) {
 			rc = recover_damage(r, s);
 		}
+		if (log->end_offset <= r->flushed_offset)
+			r->flushed_bytes = s->size_bytes;
 	}
 	return rc;
 }
@@ -303,6 +309,32 @@ static int recover_truncate(struct segment *s, int64_t cut_bytes)
 	return rc < 0 ? rc : log_sync(log, SYNC_BARRIER, NULL);
 }
 
+/* After a failed fsync, Linux keeps the unwritten pages in its cache and marks them clean. They
+ * pass the scan, and no later fsync writes them, so a reboot would leave a hole before records that
+ * were acknowledged since. Writing the bytes from `pos` on again makes the next sync include them.
+ * A failing disk cannot be trusted to record its failure, so every recovery does this. */
+static int recover_rewrite(struct segment *s, int64_t pos)
+{
+	struct env *env = log_env(s->log);
+	uint8_t *data = pool_scratch(s->log->pool, (size_t)LOG_SCAN_BYTES);
+	int fd = segment_fd(s), rc = MIN(fd, 0);
+
+	while (rc == 0 && pos < s->size_bytes) {
+		size_t len = (size_t)MIN(s->size_bytes - pos, (int64_t)LOG_SCAN_BYTES);
+		ssize_t n = env_read(env, fd, data, len, pos);
+
+		rc = n < 0 ? (int)n : env_write(env, fd, data, (size_t)n, pos);
+		pos += (int64_t)len;
+	}
+	pool_scratch_free(s->log->pool);
+	/* Retention takes it for the age of records without timestamps. */
+	if (fd >= 0)
+		(void)env->ops->set_mtime(env, fd, s->mtime_ms);
+	/* Only a copy-on-write file system needs space for this, and the log must open so that
+	 * records can be deleted. */
+	return log_no_space(rc) ? 0 : rc;
+}
+
 /* Leaves the log end behind the last batch of the segment. */
 static int recover_segment(struct recovery *r, struct segment *s)
 {
@@ -313,6 +345,7 @@ static int recover_segment(struct recovery *r, struct segment *s)
 	if (rc < 0 && rc != E_CORRUPT)
 		return rc;
 	r->old_txn_next = 0;
+	r->flushed_bytes = 0;
 	log->end_offset = s->base_offset;
 	rc = batch_scan_start(&r->scan, s, 0);
 	if (rc == 0)
@@ -327,6 +360,9 @@ static int recover_segment(struct recovery *r, struct segment *s)
 		r->is_cut = true;
 	if (rc == 0 && r->is_cut)
 		rc = recover_save_tail(s, size_before);
+	if (rc == 0 && r->flushed_bytes < s->size_bytes && !log->options->has_rebooted &&
+	    !FAULT(cached_tail_trusted))
+		rc = recover_rewrite(s, r->flushed_bytes);
 	if (rc == 0 && s->size_bytes < size_before)
 		rc = recover_truncate(s, size_before - s->size_bytes);
 	return rc;

@@ -464,6 +464,7 @@ void found_options(const struct replica_set *set, const struct log_dir *dir, str
 	out->high_watermark = log_dir_offset(dir, LOG_DIR_HIGH_WATERMARK, topic, index, 0);
 	out->cleaner_offset = log_dir_offset(dir, LOG_DIR_CLEANER, topic, index, -1);
 	out->was_clean = dir->was_clean;
+	out->has_rebooted = dir->has_rebooted;
 	if (dir->was_clean || !is_recreated(set, key))
 		return;
 	out->reported_point = out->recovery_point;

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/file_limit.h"
 #include "base/mem.h"
+#include "base/os/os.h"
 #include "base/say.h"
 #include "clients/login_table.h"
 #include "config/config_exposure.h"
@@ -153,7 +154,10 @@ static int server_load_dir(struct server *server, unsigned index, struct err *er
 {
 	struct log_dir *dir = server->dirs[index];
 	int rc = dir->is_offline ? 0 : log_dir_load(dir, err);
+	char boot_id[OS_BOOT_ID_MAX];
 
+	if (rc == 0 && !dir->is_offline)
+		rc = log_dir_note_boot(dir, os_boot_id(boot_id), err);
 	if (!log_dir_is_failure(rc) ||
 	    strcmp(dir->path, config_metadata_log_dir(server->config)) == 0)
 		return rc;

@@ -32,7 +32,8 @@ struct inode {
 	bool is_dir;
 	const struct inode *volume; /* the root's directory that it is in, to be compared only */
 	struct content seen, durable;
-	struct content dropped; /* as it was when an fsync failed: counts as clean, and is not */
+	/* A flag for each sector that an fsync failed to write: clean until it is written again. */
+	struct content dropped;
 	struct names names, durable_names; /* of a directory */
 	int64_t mtime_ms;
 };
@@ -251,6 +252,27 @@ static bool sector_eq(const struct content *a, const struct content *b, size_t p
 	return a_len == b_len && memcmp(a->data + pos, b->data + pos, a_len - pos) == 0;
 }
 
+static void inode_drop_dirty(struct inode *i)
+{
+	free(i->dropped.data);
+	i->dropped.len = (i->seen.len + SECTOR_BYTES - 1) / SECTOR_BYTES;
+	i->dropped.data = xcalloc(i->dropped.len + 1, 1);
+	for (size_t pos = 0; pos < i->seen.len; pos += SECTOR_BYTES)
+		i->dropped.data[pos / SECTOR_BYTES] =
+			!sector_eq(&i->seen, &i->durable, pos, pos + SECTOR_BYTES);
+}
+
+static void inode_dirty(struct inode *i, size_t pos, size_t end)
+{
+	for (size_t k = pos / SECTOR_BYTES; k < i->dropped.len && k * SECTOR_BYTES < end; k++)
+		i->dropped.data[k] = false;
+}
+
+static bool sector_is_dropped(const struct inode *i, size_t pos)
+{
+	return pos / SECTOR_BYTES < i->dropped.len && i->dropped.data[pos / SECTOR_BYTES];
+}
+
 /* What an fsync brings to the platter after one that failed: sectors written since. */
 static void content_sync_rest(struct inode *i)
 {
@@ -261,7 +283,7 @@ static void content_sync_rest(struct inode *i)
 		size_t end = MIN(now.len, pos + SECTOR_BYTES);
 		size_t old = i->durable.len > pos ? MIN(i->durable.len, end) - pos : 0;
 
-		if (!sector_eq(&i->seen, &i->dropped, pos, end))
+		if (!sector_is_dropped(i, pos))
 			continue;
 		memset(now.data + pos, 0, end - pos);
 		if (old)
@@ -299,7 +321,8 @@ static void inode_tear(struct sim_disk *d, struct inode *i, enum crash_kind kind
 				    : low + rng_below(d->options.rng, high - low + 1);
 	}
 	for (size_t pos = 0; pos < len; pos += SECTOR_BYTES) {
-		bool is_new = kind == CRASH_TEARS && rng_below(d->options.rng, 2);
+		bool is_new = kind == CRASH_TEARS && rng_below(d->options.rng, 2) &&
+			      !sector_is_dropped(i, pos);
 		const struct content *from = is_new ? seen : durable;
 
 		if (pos < from->len)
@@ -477,6 +500,7 @@ static ssize_t op_pwrite(struct env *env, int fd, const void *data, size_t len, 
 	if ((size_t)pos + len > i->seen.len)
 		content_resize(&i->seen, (size_t)pos + len);
 	memcpy(i->seen.data + pos, data, len);
+	inode_dirty(i, (size_t)pos, (size_t)pos + len);
 	i->mtime_ms = env_wall_ms(env);
 	return (ssize_t)len;
 }
@@ -513,7 +537,7 @@ static int op_fsync(struct env *env, int fd)
 	if (!i)
 		return d->is_off ? -EIO : -EBADF;
 	if (rc < 0)
-		content_copy(&i->dropped, &i->seen);
+		inode_drop_dirty(i);
 	else if (i->dropped.data)
 		content_sync_rest(i);
 	else

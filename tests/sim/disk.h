@@ -9,7 +9,8 @@
  * is another one.
  *
  * Faults are asked of `fault` before each operation. After a failed fsync the file's pages count as
- * clean: the next fsync succeeds, and a crash may lose them all the same.
+ * clean until they are written again: they can be read, the next fsync succeeds, and a crash loses
+ * them all the same.
  *
  * Paths are whole ("/n1/__cluster_metadata-0/quorum-state"). */
 #ifndef KAVKA_TESTS_SIM_DISK_H

@@ -226,8 +226,7 @@ void node_start(struct node *n)
 		node_look(n);
 }
 
-/* The power goes. */
-void node_crash(struct node *n, const char *why)
+void node_exit(struct node *n, const char *why)
 {
 	struct cluster *c = n->cluster;
 	struct raft *raft = n->raft;
@@ -239,8 +238,6 @@ void node_crash(struct node *n, const char *why)
 		       n->index + 1, why);
 	c->crashes++;
 	n->raft = NULL;
-	if (!c->histories) /* there it is a shutdown, unless the power is off already */
-		sim_disk_crash(n->disk);
 	while (n->works) {
 		struct work *w = n->works;
 
@@ -257,6 +254,14 @@ void node_crash(struct node *n, const char *why)
 	n->up_at_us = world_now_us(&c->world) + 1000 +
 		      (int64_t)world_below(&c->world,
 					   world_chance(&c->world, 200000) ? 20000000 : 2000000);
+}
+
+void node_crash(struct node *n, const char *why)
+{
+	/* With histories it is a shutdown, unless the power is off already. */
+	if (n->raft && !n->cluster->histories)
+		sim_disk_crash(n->disk);
+	node_exit(n, why);
 }
 
 /* What `kavka storage format` leaves. */

@@ -151,7 +151,7 @@ void node_look(struct node *n)
 	}
 	/* A broker ticks before it applies records, which writes committed-offset. */
 	if ((c->histories ? raft_tick(n->raft, &err) : raft_failed(n->raft, &err)) < 0) {
-		node_crash(n, err.text);
+		node_exit(n, err.text);
 		return;
 	}
 	raft_flush(n->raft);

@@ -81,6 +81,7 @@ void node_init(struct node *n, struct cluster *c, unsigned index);
 void node_format(struct node *n); /* what `kavka storage format` leaves */
 void node_start(struct node *n);
 void node_crash(struct node *n, const char *why); /* the power goes */
+void node_exit(struct node *n, const char *why);  /* the page cache stays */
 void node_plan(struct node *n);                   /* the next tick */
 void node_snapshot(struct node *n);
 int64_t node_wall_ms(struct env *env);

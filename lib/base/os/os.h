@@ -17,4 +17,8 @@ bool os_is_linux(void);
 /* Whether Linux's /proc is used: it must also be mounted. */
 bool os_has_proc(void);
 
+#define OS_BOOT_ID_MAX 40
+/* Returns `id`, with a text that is another one after each boot of the kernel; "" if unknown. */
+const char *os_boot_id(char id[OS_BOOT_ID_MAX]);
+
 #endif

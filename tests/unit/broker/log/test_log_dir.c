@@ -341,6 +341,37 @@ static void test_the_ballast_lasts_for_several_starts(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+static bool has_rebooted(struct fixture *f, const char *boot_id)
+{
+	struct log_dir *dir;
+	bool result;
+
+	assert_int_equal(log_dir_open(&dir, &f->env, f->root, NULL), 0);
+	assert_int_equal(log_dir_note_boot(dir, boot_id, NULL), 0);
+	result = dir->has_rebooted;
+	log_dir_close(dir);
+	return result;
+}
+
+static void test_only_another_boot_id_proves_a_reboot(void **state UNUSED)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	assert_false(has_rebooted(&f, "aaaa"));
+	assert_false(has_rebooted(&f, "aaaa"));
+	assert_true(has_rebooted(&f, "bbbb"));
+	assert_false(has_rebooted(&f, ""));
+	assert_false(has_rebooted(&f, "bbbb"));
+	/* Half of the id is written. */
+	f.fault = FAULT_WRITE;
+	f.fail_at = 1;
+	f.fail_short = true;
+	assert_true(has_rebooted(&f, "cccc"));
+	assert_false(has_rebooted(&f, "cccc"));
+	fixture_fini(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -348,6 +379,7 @@ int main(void)
 		cmocka_unit_test(test_identity),
 		cmocka_unit_test(test_checkpoints_and_marker),
 		cmocka_unit_test(test_a_clean_shutdown_is_one_of_all_directories),
+		cmocka_unit_test(test_only_another_boot_id_proves_a_reboot),
 		cmocka_unit_test(test_names),
 		cmocka_unit_test(test_a_start_on_a_full_disk),
 		cmocka_unit_test(test_the_ballast_lasts_for_several_starts),
