@@ -46,6 +46,7 @@ struct http_session {
 	size_t current;     /* the address that is tried first */
 	bool has_connected; /* the last request may have arrived */
 	bool has_responded; /* to any request */
+	bool is_retracting; /* within http_session_retract() */
 	int64_t outage_ms;  /* when the last call found all addresses unreachable, or 0 */
 	struct err last_error;
 };
@@ -246,6 +247,11 @@ int http_session_announce(const struct http_session *s, const char *change, bool
 	return change_guard(&s->config, change, is_loss, err);
 }
 
+bool http_session_is_read_only(const struct http_session *s)
+{
+	return http_session_announce(s, NULL, false, NULL) < 0;
+}
+
 static int session_guard(const struct http_session *s, const struct http_exchange *x,
 			 struct err *err)
 {
@@ -258,7 +264,7 @@ static int session_guard(const struct http_session *s, const struct http_exchang
 
 	char *change = is_loss ? xasprintf("delete %s", x->path)
 			       : xasprintf("send %s %s", x->method, x->path);
-	int rc = http_session_announce(s, change, is_loss, err);
+	int rc = http_session_announce(s, change, is_loss && !s->is_retracting, err);
 
 	free(change);
 	return rc;
@@ -794,6 +800,19 @@ static int session_confirm_not_found(struct http_session *s, const struct http_e
 	return err_set(err, E_MALFORMED,
 		       "%s: unknown route (HTTP 404 for %s): is this the address of a %s?", x->url,
 		       x->path, service->name);
+}
+
+int http_session_retract(struct http_session *s, const char *path, struct err *err)
+{
+	json_t *response;
+
+	s->is_retracting = true;
+
+	const int rc = http_session_call(s, "DELETE", path, NULL, &response, err);
+
+	s->is_retracting = false;
+	json_decref(response);
+	return rc;
 }
 
 void http_session_forget_outage(struct http_session *s)

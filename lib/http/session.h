@@ -63,7 +63,8 @@ struct http_config {
 struct http_session;
 
 /* Called before each request that changes a service, on the session's thread. An error refuses the
- * request. `change` and `is_loss` are as for guard_announce() in client/guard/guard.h. */
+ * request. `change` and `is_loss` are as for guard_announce() in client/guard/guard.h. Without a
+ * `change`, the guard is only asked, and reports nothing. */
 typedef int http_change_guard(const struct http_config *config, const char *change, bool is_loss,
 			      struct err *err);
 /* For all sessions; NULL removes it. Call it before threads start. */
@@ -71,6 +72,8 @@ void http_session_set_guard(http_change_guard *guard);
 /* Consults the guard ahead of the requests of a change, which may describe it less well. */
 MUST_USE int http_session_announce(const struct http_session *s, const char *change, bool is_loss,
 				   struct err *err);
+/* Whether the guard would refuse every change. */
+bool http_session_is_read_only(const struct http_session *s);
 /* Whether two lists of URLs share an address, however it is spelled. No name is resolved. */
 bool http_urls_overlap(const char *urls, const char *others);
 
@@ -94,6 +97,8 @@ void http_session_free(struct http_session *s); /* NULL is fine */
  * E_UNREACHABLE: its outcome is unknown. */
 MUST_USE int http_session_call(struct http_session *s, const char *method, const char *path,
 			       const json_t *body, json_t **out, struct err *err);
+/* A DELETE of what this session has just created: for the guard a change, but no loss. */
+MUST_USE int http_session_retract(struct http_session *s, const char *path, struct err *err);
 /* Has the next call send its request instead of failing fast. */
 void http_session_forget_outage(struct http_session *s);
 

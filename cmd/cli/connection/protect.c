@@ -207,6 +207,8 @@ static int protect_service(const struct http_config *config, const char *change,
 	if (p && p->level == PROTECT_READ_ONLY) {
 		struct err refusal = {0};
 
+		if (!change)
+			return E_AUTH;
 		err_set(&refusal, E_AUTH, GUARD_REFUSAL, p->name, change);
 		protect_refused(&refusal);
 		return err_set(err, refusal.code, "%s", refusal.text);
