@@ -7,12 +7,12 @@
 #include "schema/projection.h"
 #include "schema/record_id.h"
 #include "schema/serde_int.h"
+#include "schema/subject_transfer.h"
 #include "wire/batch.h"
 
 #include <string.h>
 
 #define SUBJECT_LEN_MAX 300 /* a topic's name and a suffix */
-#define REFERENCE_DEPTH_MAX 32
 
 /* What is known of one source schema on its way to one subject. */
 struct route {
@@ -33,7 +33,8 @@ struct route {
 struct framed {
 	const struct schema *schema; /* NULL: it has none */
 	bool has_guid;
-	struct slice indexes; /* what follows the id in a header */
+	char name[SCHEMA_FRAME_NAME_MAX]; /* the id or GUID */
+	struct slice indexes;             /* what follows the id in a header */
 	struct slice payload;
 	struct route *route;
 };
@@ -42,6 +43,7 @@ struct recoder {
 	struct recoder_options options;
 	struct schemas *source, *target; /* either may be NULL; `target` is another registry */
 	struct schemas *writing;
+	struct subject_transfer *transfer; /* from `source` to `writing`; NULL until it is needed */
 	bool has_target_url;
 	struct arena arena, scratch;
 	struct map routes;
@@ -112,6 +114,7 @@ void recoder_free(struct recoder *r)
 {
 	if (!r)
 		return;
+	subject_transfer_free(r->transfer);
 	schemas_free(r->source);
 	schemas_free(r->target);
 	map_fini(&r->routes);
@@ -140,75 +143,90 @@ void recoder_keep_ids(struct recoder *r)
 
 /* ---- Registries ------------------------------------------------------------------------------ */
 
-/* Keeps a malformed response from being blamed on the record, and lets a retry ask again. */
+/* Keeps a malformed response from being blamed on the record, and lets a retry ask again.
+ * `subject` is NULL if the error names it. */
 static int registry_error(struct recoder *r, int rc, const char *subject, struct err *err)
 {
 	if (r->source)
 		schemas_forget_failures(r->source);
 	if (r->target)
 		schemas_forget_failures(r->target);
-	return err_add(err, rc == E_MALFORMED ? -EPROTO : rc, "subject %s", subject);
+	err->code = rc == E_MALFORMED ? -EPROTO : rc;
+	return subject ? err_add(err, err->code, "subject %s", subject) : err->code;
 }
 
-static int schema_check_rules(const struct schema *schema, struct err *err)
+static struct subject_transfer *recoder_transfer(struct recoder *r)
 {
-	if (!schema->encryption_rule)
-		return 0;
-	return err_set(err, E_INVALID,
-		       "schema %d has the encryption rule '%s', which kavka cannot apply",
-		       schema->id, schema->encryption_rule);
+	const struct subject_transfer_options options = {.source = r->source,
+							 .target = r->writing,
+							 .is_dry = r->options.is_dry,
+							 .note = r->options.note,
+							 .ctx = r->options.ctx};
+
+	if (!r->transfer)
+		r->transfer = subject_transfer_new(&options);
+	return r->transfer;
 }
 
-/* Gives the references of a source schema as the writing registry numbers them; NULL: none. */
-static int references_translate(struct recoder *r, const struct schema *schema, unsigned depth,
-				json_t **out, struct err *err)
+/* A draft has the source's references. */
+static struct schemas *registry_of(const struct recoder *r, const struct schema *schema)
 {
-	int rc = 0;
-
-	*out = json_deep_copy(schema->references);
-	if (depth > REFERENCE_DEPTH_MAX)
-		return err_set(err, E_INVALID, "its references are nested too deeply");
-	for (size_t i = 0; rc == 0 && r->writing != r->source && i < json_array_size(*out); i++) {
-		json_t *item = json_array_get(*out, i), *nested = NULL;
-		const char *subject = json_string_value(json_object_get(item, "subject"));
-		const long long version = json_integer_value(json_object_get(item, "version"));
-		const struct schema *theirs, *ours;
-
-		if (!subject)
-			return err_set(err, E_INVALID, "a reference names no subject");
-		rc = schemas_by_subject(r->source, subject,
-					arena_printf(&r->scratch, "%lld", version), &theirs, err);
-		if (rc == 0)
-			rc = references_translate(r, theirs, depth + 1, &nested, err);
-		if (rc == 0)
-			rc = schemas_register(r->writing, subject, theirs->kind, theirs->text,
-					      nested, &ours, err);
-		if (rc == 0)
-			json_object_set_new(item, "version",
-					    json_integer(schemas_version_of(r->writing, ours)));
-		json_decref(nested);
-	}
-	return rc;
+	return schema->id == 0 ? r->source : r->writing;
 }
 
-typedef int schema_finder(struct schemas *r, const char *subject, enum schema_kind kind,
-			  const char *text, const json_t *references, const struct schema **out,
-			  struct err *err);
+/* Below, a `text` is a projection of the route's source schema; NULL is that schema itself. An Avro
+ * projection defines all of its types. */
+static bool route_needs_references(const struct route *route, const char *text)
+{
+	return !text || route->key.source->kind != SCHEMA_AVRO;
+}
 
-/* Applies `find` to the source's schema, or to a projection if there is a `text`. */
-static int route_find(struct recoder *r, const struct route *route, schema_finder *find,
-		      const char *text, const struct schema **out, struct err *err)
+static int route_draft(struct recoder *r, const struct route *route, const char *text,
+		       const struct schema **out, struct err *err)
+{
+	const struct schema *source = route->key.source;
+	int rc = schema_check_encryption_rule(source, err);
+
+	if (rc == 0)
+		rc = schemas_draft(
+			r->source, route->key.subject, source->kind, text ? text : source->text,
+			route_needs_references(route, text) ? source->references : NULL, out, err);
+	return rc < 0 ? registry_error(r, rc, route->key.subject, err) : 0;
+}
+
+/* Finds the schema in the route's subject. If that lacks it: E_NOT_FOUND, unless it `registers`. */
+static int route_find(struct recoder *r, const struct route *route, const char *text,
+		      bool registers, const struct schema **out, struct err *err)
 {
 	const struct schema *source = route->key.source;
 	json_t *references = NULL;
-	int rc = schema_check_rules(source, err);
+	int rc = schema_check_encryption_rule(source, err);
 
-	if (rc == 0 && (!text || source->kind != SCHEMA_AVRO))
-		rc = references_translate(r, source, 0, &references, err);
+	if (rc == 0 && route_needs_references(route, text))
+		rc = subject_transfer_references(recoder_transfer(r), source, registers,
+						 &references, err);
 	if (rc == 0)
-		rc = find(r->writing, route->key.subject, source->kind, text ? text : source->text,
-			  references, out, err);
+		rc = (registers ? schemas_register : schemas_look_up)(
+			r->writing, route->key.subject, source->kind, text ? text : source->text,
+			references, out, err);
 	json_decref(references);
+	return rc < 0 ? registry_error(r, rc, route->key.subject, err) : 0;
+}
+
+/* A dry run gives a draft, if the subject would accept it. */
+static int route_register(struct recoder *r, const struct route *route, const char *text,
+			  const struct schema **out, struct err *err)
+{
+	struct transferred unused;
+
+	if (!r->options.is_dry)
+		return route_find(r, route, text, true, out, err);
+
+	int rc = route_draft(r, route, text, out, err);
+
+	if (rc < 0)
+		return rc;
+	rc = subject_transfer_schema(recoder_transfer(r), route->key.subject, *out, &unused, err);
 	return rc < 0 ? registry_error(r, rc, route->key.subject, err) : 0;
 }
 
@@ -301,7 +319,7 @@ static int framed_parse(struct recoder *r, const struct recoding *what, bool is_
 	const struct slice header = record_id_header(what->original, what->part);
 	const struct slice bytes = original_bytes(what);
 	struct slice rest = header.data ? header : bytes;
-	char subject[SUBJECT_LEN_MAX], name[SCHEMA_FRAME_NAME_MAX];
+	char subject[SUBJECT_LEN_MAX];
 	const bool is_plain =
 		decoder_is_local(r, what->part) && !r->options.decoder->parts[what->part].local;
 	struct err why = {0};
@@ -310,7 +328,7 @@ static int framed_parse(struct recoder *r, const struct recoding *what, bool is_
 	*out = (struct framed){.has_guid = rest.len > 0 && rest.data[0] != 0};
 	if (r->source && bytes.data && schema_has_frame(rest) && !is_plain) {
 		subject_format(subject, what->from, what->part);
-		rc = schemas_by_frame(r->source, &rest, subject, name, &out->schema, &why);
+		rc = schemas_by_frame(r->source, &rest, subject, out->name, &out->schema, &why);
 	}
 	if (rc < 0 && rc != E_NOT_FOUND && rc != E_MALFORMED) {
 		*err = why;
@@ -355,8 +373,56 @@ static int recoder_give(const struct recoder *r, struct slice *out, struct err *
 
 /* ---- Unchanged records ----------------------------------------------------------------------- */
 
+int recoder_transfer_subject(struct recoder *r, const struct recoding *what, struct err *err)
+{
+	char source[SUBJECT_LEN_MAX], target[SUBJECT_LEN_MAX];
+
+	subject_format(source, what->from, what->part);
+	subject_format(target, what->to, what->part);
+	if (!r->source || (r->writing == r->source && strcmp(source, target) == 0))
+		return 0;
+
+	int rc = subject_transfer_subject(recoder_transfer(r),
+					  (struct subject_names){source, target},
+					  what->owns_subject, err);
+
+	return rc < 0 ? registry_error(r, rc, target, err) : 0;
+}
+
+/* Sets route->same, with the whole subject of the source's schema. */
+static int route_transfer(struct recoder *r, const struct recoding *what, struct route *route,
+			  struct err *err)
+{
+	char source[SUBJECT_LEN_MAX];
+	const struct subject_names names = {source, route->key.subject};
+	struct transferred found;
+
+	subject_format(source, what->from, what->part);
+
+	int rc = subject_transfer_for_record(recoder_transfer(r), names, route->key.source, &found,
+					     err);
+
+	if (rc < 0)
+		return registry_error(r, rc, NULL, err);
+
+	const struct schema same = {.id = found.id, .guid = arena_strdup(&r->arena, found.guid)};
+
+	route->same = arena_memdup(&r->arena, &same, sizeof(same));
+	return 0;
+}
+
+/* A GUID is a hash of a schema with its metadata, its rules and the versions of its references, so
+ * the target may have another. */
+static bool framed_names(const struct framed *f, const struct schema *schema)
+{
+	if (f->has_guid)
+		return schema->guid && strcasecmp(schema->guid, f->name) == 0;
+	return schema->id == f->schema->id;
+}
+
+/* `is_whole`: the subject travels, and not only the original's schema. */
 static int framed_translate(struct recoder *r, const struct recoding *what, const struct framed *f,
-			    struct slice *out, struct err *err)
+			    bool is_whole, struct slice *out, struct err *err)
 {
 	struct route *route = f->route;
 
@@ -367,13 +433,13 @@ static int framed_translate(struct recoder *r, const struct recoding *what, cons
 		int rc = route_inspect(r, route, err);
 
 		if (rc == 0)
-			rc = route_find(r, route, schemas_register, NULL, &route->same, err);
+			rc = is_whole ? route_transfer(r, what, route, err)
+				      : route_register(r, route, NULL, &route->same, err);
 		if (rc < 0)
 			return rc;
 		*what->owns_subject |= !route->latest;
 	}
-	/* A GUID is a hash of the schema, and so the same in every registry. */
-	if (f->has_guid || route->same->id == f->schema->id)
+	if (framed_names(f, route->same))
 		return 0;
 	out_reset(&r->bytes);
 	schema_write_frame(route->same, &r->bytes);
@@ -393,7 +459,7 @@ int recoder_translate(struct recoder *r, const struct recoding *what, struct sli
 
 	int rc = framed_parse(r, what, false, &f, err);
 
-	return rc < 0 ? rc : framed_translate(r, what, &f, out, err);
+	return rc < 0 ? rc : framed_translate(r, what, &f, true, out, err);
 }
 
 /* 1 if the subject can take the original's bytes, 0, or an error. */
@@ -417,7 +483,7 @@ static int route_accepts(struct recoder *r, const struct recoding *what, struct 
 		return 1;
 	if (route->lacks_same)
 		return 0;
-	rc = route_find(r, route, schemas_look_up, NULL, &route->same, &why);
+	rc = route_find(r, route, NULL, false, &route->same, &why);
 	route->lacks_same = rc == E_NOT_FOUND;
 	if (rc == 0 || route->lacks_same)
 		return rc == 0;
@@ -437,11 +503,11 @@ int recoder_conform(struct recoder *r, const struct recoding *what, struct slice
 	if (rc == 0)
 		rc = route_accepts(r, what, f.route, err);
 	if (rc != 0)
-		return rc < 0 ? rc : framed_translate(r, what, &f, out, err);
+		return rc < 0 ? rc : framed_translate(r, what, &f, false, out, err);
 	if (serde_has(decoder, what->part))
 		rc = serde_decode(decoder, what->part, what->from, what->original, &text, err);
 	else if (record_id_is_present(what->original, what->part))
-		return framed_translate(r, what, &f, out, err);
+		return framed_translate(r, what, &f, false, out, err);
 	return rc < 0 ? rc : recoder_serialize(r, what, text.text, false, out, err);
 }
 
@@ -456,22 +522,23 @@ static const struct protobuf_named *message_or_first(const struct protobuf_schem
 	return own ? own : protobuf_schema_find(schema, (const int32_t[]){0}, 1);
 }
 
-/* Serializes into r->bytes, with a schema of the writing registry. */
+/* Serializes into r->bytes, with a schema of the writing registry or a draft. */
 static int recoder_write(struct recoder *r, const struct schema *schema, const char *message,
 			 struct str json, struct err *err)
 {
 	const struct serde *decoder = r->options.decoder;
+	struct schemas *registry = registry_of(r, schema);
 	const struct protobuf_schema *protobuf = NULL;
 	const struct json_schema *json_schema = NULL;
 	const struct avro_schema *avro = NULL;
-	int rc = schema_check_rules(schema, err);
+	int rc = schema_check_encryption_rule(schema, err);
 
 	if (rc == 0 && schema->kind == SCHEMA_AVRO)
-		rc = schemas_avro(r->writing, schema, &avro, err);
+		rc = schemas_avro(registry, schema, &avro, err);
 	else if (rc == 0 && schema->kind == SCHEMA_PROTOBUF)
-		rc = schemas_protobuf(r->writing, schema, &protobuf, err);
+		rc = schemas_protobuf(registry, schema, &protobuf, err);
 	else if (rc == 0)
-		rc = schemas_json(r->writing, schema, &json_schema, err);
+		rc = schemas_json(registry, schema, &json_schema, err);
 	if (rc < 0)
 		return registry_error(r, rc, schema->subject, err);
 	out_reset(&r->bytes);
@@ -505,7 +572,7 @@ static int recoder_project(struct recoder *r, struct schemas *registry, const st
 	if (base->kind == SCHEMA_AVRO) {
 		rc = schemas_avro(registry, base, &avro, err);
 		if (rc == 0 && earlier && earlier->kind == SCHEMA_AVRO)
-			rc = schemas_avro(r->writing, earlier, &old, err);
+			rc = schemas_avro(registry_of(r, earlier), earlier, &old, err);
 		is_reduced = rc == 0 && projection_of_avro(avro, old, value, &r->scratch, text);
 	} else if (base->kind == SCHEMA_PROTOBUF) {
 		rc = schemas_protobuf(registry, base, &protobuf, err);
@@ -525,12 +592,12 @@ static int route_write_projection(struct recoder *r, struct route *route, const 
 				  const char *message, struct str json, struct err *err)
 {
 	const struct schema *schema;
-	int rc = route_find(r, route, schemas_prepare, text, &schema, err);
+	int rc = route_draft(r, route, text, &schema, err);
 
 	if (rc == 0)
 		rc = recoder_write(r, schema, message, json, err);
 	if (rc == 0)
-		rc = route_find(r, route, schemas_register, text, &schema, err);
+		rc = route_register(r, route, text, &schema, err);
 	if (rc < 0)
 		return rc;
 	route->projected = schema;
@@ -555,8 +622,8 @@ static int route_write_projected(struct recoder *r, struct route *route, const c
 	arena_reset(&r->scratch);
 	rc = json_tree_parse(&r->scratch, json, JSON_SYNTAX_STRICT, &value, err);
 	if (rc == 0 && route->projected)
-		rc = recoder_project(r, r->writing, route->projected, NULL, message, value, &text,
-				     err);
+		rc = recoder_project(r, registry_of(r, route->projected), route->projected, NULL,
+				     message, value, &text, err);
 	if (rc < 0)
 		return rc;
 	rc = text ? route_write_projection(r, route, text, message, json, err) : E_MALFORMED;

@@ -289,6 +289,22 @@ static void schema_read_rules(struct schema *schema, const json_t *response)
 	schema->encryption_rule = rule_find(response, "WRITE", "ENCRYPT");
 }
 
+int schema_check_encryption_rule(const struct schema *schema, struct err *err)
+{
+	if (!schema->encryption_rule)
+		return 0;
+	return err_set(err, E_INVALID,
+		       "schema %d has the encryption rule '%s', which kavka cannot apply",
+		       schema->id, schema->encryption_rule);
+}
+
+static const json_t *member_object(const json_t *json, const char *key)
+{
+	const json_t *member = json_object_get(json, key);
+
+	return json_is_object(member) ? member : NULL;
+}
+
 /* Reads {"id":7,"version":1,"schemaType":"JSON","schema":"...","references":[]}. Takes `json`. */
 static int answer_read(struct answer *a, json_t *json, struct err *err)
 {
@@ -301,6 +317,9 @@ static int answer_read(struct answer *a, json_t *json, struct err *err)
 	a->schema.kind = word ? schema_kind_of(word) : SCHEMA_AVRO;
 	a->schema.references = json_array_size(references) > 0 ? references : NULL;
 	a->schema.version = (int)json_integer_value(json_object_get(json, "version"));
+	a->schema.metadata = member_object(json, "metadata");
+	a->schema.rule_set = member_object(json, "ruleSet");
+	a->schema.guid = json_string_value(json_object_get(json, "guid"));
 	schema_read_rules(&a->schema, json);
 	if (json_is_integer(id))
 		a->schema.id = (int32_t)json_integer_value(id);
@@ -341,8 +360,7 @@ static int schemas_get(struct schemas *r, char *key, const char *path, int32_t i
 	return answer_give(a, out, err);
 }
 
-/* The length of ":.CONTEXT:" at the start of a subject, which may be NULL; 0: it has none. */
-static int subject_context_len(const char *subject)
+int schema_context_len(const char *subject)
 {
 	const char *end =
 		subject && strncmp(subject, ":.", 2) == 0 ? strchr(subject + 2, ':') : NULL;
@@ -372,7 +390,7 @@ int schemas_by_id(struct schemas *r, int32_t id, const char *subject, const stru
 	int rc = schemas_id(r, id, subject, out, err);
 
 	/* Confluent's registry falls back to the default context; another may not. */
-	if (rc != E_NOT_FOUND || !subject || subject_context_len(subject) > 0)
+	if (rc != E_NOT_FOUND || !subject || schema_context_len(subject) > 0)
 		return rc;
 	if (err)
 		*err = (struct err){0};
@@ -467,9 +485,42 @@ int schemas_by_subject(struct schemas *r, const char *subject, const char *versi
 	return schemas_version(r, subject, version, "", out, err);
 }
 
+int schemas_by_version(struct schemas *r, const char *subject, int version,
+		       const struct schema **out, struct err *err)
+{
+	char number[24];
+
+	snprintf(number, sizeof(number), "%d", version);
+	return schemas_version(r, subject, number, "?deleted=true", out, err);
+}
+
+/* An unqualified subject is in the context of the referring schema. */
+int schemas_by_reference(struct schemas *r, const struct schema *referrer, const json_t *item,
+			 const struct schema **out, struct err *err)
+{
+	const struct answer *a = CONTAINER_OF(referrer, struct answer, schema);
+	/* The registry's response has the qualified subject. */
+	const char *answered = json_string_value(json_object_get(a->json, "subject"));
+	const char *parent = answered ? answered : referrer->subject;
+	const char *subject = json_string_value(json_object_get(item, "subject"));
+	const int version = (int)json_integer_value(json_object_get(item, "version"));
+
+	if (!subject)
+		return err_set(err, E_INVALID, "a reference names no subject");
+
+	const int context_len = schema_context_len(subject) ? 0 : schema_context_len(parent);
+	char *qualified = xasprintf("%.*s%s", context_len, context_len ? parent : "", subject);
+	int rc = schemas_by_version(r, qualified, version, out, err);
+
+	if (rc < 0)
+		err_add(err, rc, "its reference %s version %d", qualified, version);
+	free(qualified);
+	return rc;
+}
+
 /* ---- Registering -------------------------------------------------------------------------- */
 
-static json_t *register_body(enum schema_kind kind, const char *text, const json_t *references)
+json_t *schema_request_body(enum schema_kind kind, const char *text, const json_t *references)
 {
 	json_t *body = json_object();
 
@@ -509,7 +560,18 @@ static bool lookup_left_context(const struct schemas *r, const char *subject,
 {
 	const char *found = json_string_value(json_object_get(response, "subject"));
 
-	return !r->is_in_context && subject_context_len(found) > 0 && strcmp(found, subject) != 0;
+	return !r->is_in_context && schema_context_len(found) > 0 && strcmp(found, subject) != 0;
+}
+
+int schemas_look_up_body(struct schemas *r, const char *subject, const json_t *body,
+			 bool with_deleted, json_t **out, struct err *err)
+{
+	int rc = register_post(r, subject, with_deleted ? "?deleted=true" : "", body, out, err);
+
+	if (rc < 0 || !lookup_left_context(r, subject, *out))
+		return rc;
+	json_decref(*out);
+	return err_set(err, E_NOT_FOUND, "only another context has the schema");
 }
 
 enum text_use { TEXT_DRAFT, TEXT_LOOK_UP, TEXT_LOOK_UP_OWN, TEXT_REGISTER };
@@ -521,7 +583,7 @@ static int schemas_by_text(struct schemas *r, const char *subject, enum schema_k
 	struct answer *a;
 	json_t *body, *json;
 	bool may_register = use == TEXT_REGISTER, is_new;
-	char *key;
+	char *key, *listed;
 	int rc = 0;
 
 	if (!utf8_is_valid(str_of(subject)))
@@ -530,21 +592,22 @@ static int schemas_by_text(struct schemas *r, const char *subject, enum schema_k
 		return err_set(err, E_INVALID, "the schema is not valid UTF-8 at byte %zu",
 			       utf8_valid_len(str_of(text)));
 	/* A draft must not be taken for the registered schema later. */
-	key = xasprintf("%s%s\n%s", use == TEXT_DRAFT ? "\n" : "", subject, text);
+	listed = references ? json_dumps(references, JSON_COMPACT) : NULL;
+	key = xasprintf("%s%s\n%s%s", use == TEXT_DRAFT ? "\n" : "", subject, listed ? listed : "",
+			text);
+	free(listed);
 	a = answer_find(r, key);
 	if (a) {
 		free(key);
 		return answer_give(a, out, err);
 	}
-	body = register_body(kind, text, references);
+	body = schema_request_body(kind, text, references);
 	if (use == TEXT_DRAFT)
 		json = json_object();
-	else
+	else if (use == TEXT_LOOK_UP)
 		rc = register_post(r, subject, "", body, &json, err);
-	if (rc == 0 && use >= TEXT_LOOK_UP_OWN && lookup_left_context(r, subject, json)) {
-		json_decref(json);
-		rc = E_NOT_FOUND;
-	}
+	else
+		rc = schemas_look_up_body(r, subject, body, false, &json, err);
 	is_new = rc == E_NOT_FOUND && may_register;
 	if (is_new) {
 		if (err)
@@ -562,6 +625,7 @@ static int schemas_by_text(struct schemas *r, const char *subject, enum schema_k
 		.id = (int32_t)json_integer_value(json_object_get(json, "id")),
 		.kind = kind,
 		.version = (int)json_integer_value(json_object_get(json, "version")),
+		.guid = json_string_value(json_object_get(json, "guid")),
 		.text = json_string_value(json_array_get(a->json, 0)),
 		.subject = json_string_value(json_array_get(a->json, 1)),
 	};
@@ -597,6 +661,12 @@ int schemas_prepare(struct schemas *r, const char *subject, enum schema_kind kin
 		return rc;
 	if (err)
 		*err = (struct err){0};
+	return schemas_draft(r, subject, kind, text, references, out, err);
+}
+
+int schemas_draft(struct schemas *r, const char *subject, enum schema_kind kind, const char *text,
+		  const json_t *references, const struct schema **out, struct err *err)
+{
 	return schemas_by_text(r, subject, kind, text, references, TEXT_DRAFT, out, err);
 }
 
@@ -607,7 +677,7 @@ int schemas_version_of(struct schemas *r, const struct schema *schema)
 
 	if (version > 0)
 		return version;
-	body = register_body(schema->kind, schema->text, schema->references);
+	body = schema_request_body(schema->kind, schema->text, schema->references);
 	if (register_post(r, schema->subject, "", body, &json, NULL) == 0) {
 		version = (int)json_integer_value(json_object_get(json, "version"));
 		json_decref(json);
@@ -647,13 +717,23 @@ static int refer_all(struct referring *w, const struct schema *schema, struct er
 
 /* Among references with the same name the first wins, even if a later one has another version.
  * Source: Confluent's AbstractSchemaProvider.resolveReferences(). */
-static int refer_one(struct referring *w, const char *name, const char *subject,
-		     const char *version, struct err *err)
+static int refer_one(struct referring *w, const struct schema *referrer, const json_t *item,
+		     struct err *err)
 {
+	const char *name = json_string_value(json_object_get(item, "name"));
 	const struct schema *schema;
-	char *key = name ? xstrdup(name) : xasprintf("%s/%s", subject, version);
-	bool was_seen = json_object_get(w->seen, key);
-	int rc;
+
+	if (name && json_object_get(w->seen, name))
+		return 0;
+
+	int rc = schemas_by_reference(w->schemas, referrer, item, &schema, err);
+
+	if (rc < 0)
+		return rc;
+
+	const int version = (int)json_integer_value(json_object_get(item, "version"));
+	char *key = name ? xstrdup(name) : xasprintf("%s/%d", schema->subject, version);
+	const bool was_seen = json_object_get(w->seen, key);
 
 	json_object_set_new(w->seen, key, json_true());
 	free(key);
@@ -661,44 +741,21 @@ static int refer_one(struct referring *w, const char *name, const char *subject,
 		return 0;
 	if (json_object_size(w->seen) > SCHEMAS_REFERENCES_MAX)
 		return err_set(err, E_INVALID, "more than %d references", SCHEMAS_REFERENCES_MAX);
-	rc = schemas_version(w->schemas, subject, version, "?deleted=true", &schema, err);
-	if (rc == 0)
-		rc = refer_all(w, schema, err);
+	rc = refer_all(w, schema, err);
 	if (rc == 0)
 		rc = refer_add(w, name, schema, err);
-	return rc < 0 ? err_add(err, rc, "its reference %s version %s", subject, version) : 0;
+	return rc < 0 ? err_add(err, rc, "its reference %s version %d", schema->subject, version)
+		      : 0;
 }
 
-/* Adds a schema's references depth first, each once. An unqualified subject is in the context of
- * the referring schema. */
+/* Adds a schema's references depth first, each once. */
 static int refer_all(struct referring *w, const struct schema *schema, struct err *err)
 {
-	const struct answer *a = CONTAINER_OF(schema, struct answer, schema);
-	/* The registry's response has the qualified subject. */
-	const char *answered = json_string_value(json_object_get(a->json, "subject"));
-	const char *parent = answered ? answered : schema->subject;
-	size_t index;
-	json_t *item;
+	int rc = 0;
 
-	json_array_foreach((json_t *)schema->references, index, item)
-	{
-		const char *name = json_string_value(json_object_get(item, "name"));
-		const char *subject = json_string_value(json_object_get(item, "subject"));
-		int context_len = subject_context_len(subject) ? 0 : subject_context_len(parent);
-		char version[24], *qualified;
-		int rc;
-
-		if (!subject)
-			return err_set(err, E_INVALID, "a reference names no subject");
-		snprintf(version, sizeof(version), "%lld",
-			 (long long)json_integer_value(json_object_get(item, "version")));
-		qualified = xasprintf("%.*s%s", context_len, context_len ? parent : "", subject);
-		rc = refer_one(w, name, qualified, version, err);
-		free(qualified);
-		if (rc < 0)
-			return rc;
-	}
-	return 0;
+	for (size_t i = 0; rc == 0 && i < json_array_size(schema->references); i++)
+		rc = refer_one(w, schema, json_array_get(schema->references, i), err);
+	return rc;
 }
 
 static int refer(struct referring *w, const struct schema *schema, struct err *err)

@@ -30,6 +30,9 @@ struct schema {
 	enum schema_kind kind;
 	const char *text;
 	const json_t *references; /* array, or NULL */
+	const json_t *metadata;   /* object, or NULL */
+	const json_t *rule_set;   /* likewise */
+	const char *guid;         /* NULL: the registry reports none */
 	const char *subject;      /* NULL: fetched by id */
 	int version;              /* of the subject; 0: not known */
 	/* The name of a data contract rule that clients must apply, such as field encryption;
@@ -66,6 +69,12 @@ MUST_USE int schemas_by_id(struct schemas *r, int32_t id, const char *subject,
 /* `version`: a number or "latest". */
 MUST_USE int schemas_by_subject(struct schemas *r, const char *subject, const char *version,
 				const struct schema **out, struct err *err);
+/* A soft-deleted version is found too. */
+MUST_USE int schemas_by_version(struct schemas *r, const char *subject, int version,
+				const struct schema **out, struct err *err);
+/* The same for an item of referrer->references. Its subject has the referrer's context. */
+MUST_USE int schemas_by_reference(struct schemas *r, const struct schema *referrer,
+				  const json_t *item, const struct schema **out, struct err *err);
 /* The id of this text under the subject: looked up, and registered if the subject's own context
  * lacks it. */
 MUST_USE int schemas_register(struct schemas *r, const char *subject, enum schema_kind kind,
@@ -79,6 +88,15 @@ MUST_USE int schemas_look_up(struct schemas *r, const char *subject, enum schema
 MUST_USE int schemas_prepare(struct schemas *r, const char *subject, enum schema_kind kind,
 			     const char *text, const json_t *references, const struct schema **out,
 			     struct err *err);
+/* A draft, without any request. Its references are resolved in the context of `subject`. */
+MUST_USE int schemas_draft(struct schemas *r, const char *subject, enum schema_kind kind,
+			   const char *text, const json_t *references, const struct schema **out,
+			   struct err *err);
+/* Gives the body of a lookup or a registration. */
+json_t *schema_request_body(enum schema_kind kind, const char *text, const json_t *references);
+/* Gives the response to a lookup in the subject's own context, which is not cached. */
+MUST_USE int schemas_look_up_body(struct schemas *r, const char *subject, const json_t *body,
+				  bool with_deleted, json_t **out, struct err *err);
 /* The version of a schema from schemas_register(), which most registries report only in a lookup; 0
  * if that fails. */
 int schemas_version_of(struct schemas *r, const struct schema *schema);
@@ -123,6 +141,11 @@ MUST_USE int schemas_by_fingerprint(struct schemas *r, struct str fingerprint, i
 				    const struct schema **out, struct err *err);
 /* A subject that has the schema, for display; NULL if the registry reports none. */
 const char *schemas_subject_of(struct schemas *r, const struct schema *schema);
+
+/* 0, or E_INVALID if writers must encrypt what has this schema. */
+MUST_USE int schema_check_encryption_rule(const struct schema *schema, struct err *err);
+/* The length of ":.CONTEXT:" at the start of a subject, which may be NULL; 0: it has none. */
+int schema_context_len(const char *subject);
 
 /* The registry's schemaType: "AVRO", "JSON" or "PROTOBUF". */
 const char *schema_kind_word(enum schema_kind kind);
