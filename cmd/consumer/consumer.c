@@ -8,6 +8,8 @@
 #include "cmd/consumer/report.h"
 #include "cmd/consumer/scan.h"
 
+#include "transfer/dead_letter.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -92,9 +94,11 @@ static const struct opt consumer_opts[] = {
 	{"dead-letter", OPT_STRING, AT(dead_letter), .arg = "topic", .flags = OPT_OWN,
 	 .needs = "exec", .complete = COMPLETE_TOPIC,
 	 .help = "Write a record that cannot be processed to this topic, and continue."},
-	{"dead-letter-limit", OPT_INT, AT(dead_letter_limit), .arg = "count", .min = 1,
+	{"dead-letter-limit", OPT_INT, AT(dead_letter_limit), .arg = "count", .min = 0,
 	 .max = INT32_MAX, .flags = OPT_OWN, .needs = "dead-letter",
-	 .help = "Fail instead of writing more than this many consecutive dead letters."},
+	 .value = DEAD_LETTER_LIMIT_DEFAULT,
+	 .help = "Fail instead of writing more than this many consecutive dead letters; 0 is no "
+		 "limit."},
 	{"keep-progress", OPT_STRING, AT(keep_progress), .arg = "duration", .flags = OPT_OWN,
 	 .needs = "exec", .value = KEEP_PROGRESS_DEFAULT,
 	 .help = "Keep the group's offsets for this long after the run; 0 leaves their expiry to "

@@ -17,6 +17,7 @@
 #include "output/json_out.h"
 #include "output/print.h"
 #include "selector/jq_key.h"
+#include "transfer/dead_letter.h"
 #include "wire/crc32c.h"
 #include "wire/topic_name.h"
 
@@ -75,7 +76,8 @@ static const struct opt copy_opts[] = {
 	{"follow", OPT_FLAG, AT(follow), .brief = 'f',
 	 .help = "Keep copying new records until interrupted."},
 	{"dry-run", OPT_FLAG, AT(dry_run), .summary = "Only show what would be copied",
-	 .help = "Run all checks and show what would be copied, but change nothing."},
+	 .help = "Run all checks, and the first records through the filters, --jq and the "
+		 "serializer. Show a few results, but change nothing."},
 	{"pipe", OPT_STRING, AT(pipe), .arg = "command",
 	 .summary = "Transform values with this shell command",
 	 .help = "Transform records with this shell command: it reads one value per line, and each "
@@ -92,9 +94,10 @@ static const struct opt copy_opts[] = {
 	 .summary = "Write bad records to this topic",
 	 .help = "Write a record that cannot be decoded, evaluated or serialized to this topic, "
 		 "and continue."},
-	{"dead-letter-limit", OPT_INT, AT(dead_letter_limit), .arg = "count", .min = 1,
-	 .max = INT32_MAX, .needs = "dead-letter",
-	 .help = "Fail instead of writing more than this many consecutive dead letters."},
+	{"dead-letter-limit", OPT_INT, AT(dead_letter_limit), .arg = "count", .min = 0,
+	 .max = INT32_MAX, .needs = "dead-letter", .value = DEAD_LETTER_LIMIT_DEFAULT,
+	 .help = "Fail instead of writing more than this many consecutive dead letters; 0 is no "
+		 "limit."},
 	{"max-memory", OPT_STRING, AT(max_memory), .arg = "size", .value = "1GiB",
 	 .help = "Fail if the hashes of a compacted target's keys exceed this size."},
 	{"keep-keys", OPT_FLAG, AT(keep_keys),
@@ -144,7 +147,7 @@ static const struct opt copy_opts[] = {
 
 static const struct example copy_examples[] = {
 	{"kavka copy orders clean", "copy new records, exactly once"},
-	{"kavka copy orders clean --pipe 'jq -c .order' --follow", "consume, transform, produce"},
+	{"kavka copy orders clean --jq .order --follow", "consume, transform, produce"},
 	{"kavka copy 'orders.*' %t --to other:9092", "copy topics to another cluster"},
 	{"kavka copy orders.DLT --to-origin --rate 100", "replay dead letters"},
 	{0},
@@ -502,13 +505,17 @@ static int copy_init_recoder(struct copy *c, struct err *err)
 		.source = registry_env_of(&c->args->cluster),
 		.target = c->options.is_one_cluster ? NULL : &target,
 		.decoder = c->decoding.formatter.serde,
+		.is_dry = c->options.is_dry,
 		.note = copy_note,
 		.ctx = c,
 	};
+	/* It would only give a new target the source's subjects. */
+	const bool is_optional =
+		c->options.is_one_cluster && !c->options.edits && !c->options.writes_text;
+	const int rc =
+		recoder_new(&c->options.recoder, &options, is_optional ? &(struct err){0} : err);
 
-	if (c->options.is_one_cluster && !c->options.edits && !c->options.writes_text)
-		return 0;
-	return recoder_new(&c->options.recoder, &options, err);
+	return is_optional ? 0 : rc;
 }
 
 static int copy_open(struct copy *c, struct err *err)

@@ -1,6 +1,7 @@
 /* Sends a source batch to its target: whole if no option needs its records, and else one record at
  * a time. A transaction may be committed between any two records. */
 #include "cmd/copy/copy_int.h"
+#include "cmd/copy/dry_run.h"
 
 #include "base/clock.h"
 
@@ -51,6 +52,8 @@ static int copy_send(struct copying *c, const struct copy_part *part, const stru
 		c, record.key.data == original->key.data ? part : NULL, target, record.key);
 	int rc = 0;
 
+	if (c->options.is_dry)
+		return 0;
 	if (record.value.data) {
 		rc = deletes_note_value(c, target, to.partition, record.key, err);
 	} else if (deletes_apply(c, target)) {
@@ -235,6 +238,8 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct b
 			rc = copy_convert(c, part, to, view.record, &results[i], &records[i], err);
 		if (rc < 0)
 			return copy_reject(c, part, r, rc == E_MALFORMED, err);
+		if (c->options.is_dry)
+			dry_run_show(c, results, count);
 		for (int i = 0; rc == 0 && i < count; i++)
 			rc = to_origin ? origin_send(c, &replay, &records[i], err)
 				       : copy_send(c, part, batch, r, records[i], err);

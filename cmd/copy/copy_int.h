@@ -13,6 +13,8 @@
  *	tombstones.c	tombstones that may have expired before they were copied
  *	outcome.c	topics that fail or stay incomplete while the others go on
  *	ids.c		the schemas and schema ids of what is written
+ *	subjects.c	the subjects of new targets
+ *	dry_run.c	the records of a dry run
  *	deletes.c	deleting the keys that no longer pass a filter
  *	letters.c	dead letters
  *	origin.c	routing dead letters to the topics that their headers name
@@ -101,9 +103,7 @@ struct letters {
 	size_t count, cap;
 	struct arena arena;
 	int64_t consecutive_count, committed_consecutive_count, committed_count;
-	bool has_fit; /* a value has been fit for the target */
-	int64_t misfit_count;
-	struct err misfit; /* the first */
+	int64_t misfit_count; /* values since the last that could be serialized */
 };
 
 struct copy_target {
@@ -280,6 +280,7 @@ struct copying {
 	enum copy_ids ids;
 	size_t key_bytes; /* of all held_keys */
 	struct letters letters;
+	int shown_count;           /* results of a dry run */
 	struct arena record_arena; /* the converted parts of the record at hand */
 
 	/* see origin.c */
@@ -492,7 +493,7 @@ void deletes_forget(struct copying *c);
 /* Creates the topic if it is missing. */
 MUST_USE int letters_plan(struct copying *c, struct err *err);
 /* `rc` is the result of converting a value. */
-void letters_note_fit(struct copying *c, int rc, const struct err *why);
+void letters_note_fit(struct copying *c, int rc);
 /* For a record that has failed with `err`. 0: it becomes a dead letter; else the run's error. */
 MUST_USE int letters_add(struct copying *c, const struct copy_part *part, const struct record *r,
 			 struct err *err);

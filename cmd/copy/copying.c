@@ -9,6 +9,8 @@
  * Callbacks never wait for brokers. They record what happened, and wake or interrupt the loop. */
 #include "cmd/copy/copy_int.h"
 #include "cmd/cli/connection/advice_line.h"
+#include "cmd/copy/dry_run.h"
+#include "cmd/copy/subjects.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
@@ -637,55 +639,14 @@ static bool copying_has_failures(const struct copying *c)
 	return false;
 }
 
-/* A dry run of options.to_origin reads the letters, without the group, to learn their targets. */
-static int session_preview_routes(struct copying *c, struct err *err)
-{
-	struct span *spans = arena_array(&c->session_arena, c->left_count + 1, sizeof(*spans));
-	size_t count = 0;
-	int rc = reader_init(&c->reader, c->source.client, err);
-
-	for (size_t i = 0; i < c->plan_count; i++) {
-		struct copy_topic *t = c->plan[i];
-
-		for (struct copy_part *part = t->parts; part < t->parts + t->part_count; part++) {
-			int64_t end_offset = MIN(part->end_offset, part->listed.last_stable_offset);
-
-			if (!part->is_positioned || part->next_offset >= end_offset)
-				continue;
-			part->span = &spans[count++];
-			*part->span = (struct span){.topic = t->name,
-						    .topic_id = t->id,
-						    .partition = part->index,
-						    .leader_epoch = -1,
-						    .offset = part->next_offset,
-						    .end_offset = end_offset,
-						    .owner = part};
-		}
-	}
-	if (rc == 0)
-		rc = reader_assign(&c->reader, spans, count, err);
-	while (rc >= 0 && c->reader.left_count > 0 && !c->is_stopping && !copying_is_full(c)) {
-		struct reading batch;
-
-		rc = reader_next(&c->reader, LOAD_MS, &batch, err);
-		if (rc <= 0)
-			continue;
-		rc = copy_batch(c, &batch, err);
-		if (((struct copy_part *)batch.span->owner)->is_done)
-			reader_finish(&c->reader, batch.span);
-	}
-	checkpoint_finish(c, COMMIT_DONE);
-	return MIN(rc, 0);
-}
-
 static int session_preview(struct copying *c, struct err *err)
 {
 	int rc = outcome_check_rights(c, false, err);
 
 	if (rc == 0)
 		rc = checkpoint_preview(c, err);
-	if (rc == 0 && c->options.to_origin)
-		rc = session_preview_routes(c, err);
+	if (rc == 0)
+		rc = dry_run_read(c, err);
 	return rc < 0 ? rc : STEP_DONE;
 }
 
@@ -799,6 +760,7 @@ static int session_run(struct copying *c, struct err *err)
 	if (rc == 0)
 		rc = letters_plan(c, err);
 	if (rc == 0) {
+		subjects_transfer(c);
 		tombstones_plan(c, planned_ms);
 		rc = plan_grow_targets(c, err);
 	}

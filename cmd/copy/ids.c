@@ -112,6 +112,9 @@ bool ids_keep_batch(struct copying *c, const struct batch *batch)
 	struct record_iter it;
 	struct record r;
 
+	/* Only single records can stop short of being sent. */
+	if (c->options.is_dry)
+		return false;
 	if (c->ids != IDS_TARGET)
 		return true;
 
@@ -148,7 +151,7 @@ int ids_convert(struct copying *c, const struct conversion *what, struct slice *
 	struct slice result = *bytes;
 	int rc = 0;
 
-	if (!o->recoder || !bytes->data || o->is_dry)
+	if (!o->recoder || !bytes->data)
 		return 0;
 	if (what->is_text) {
 		/* A job whose command has printed text since before it knew schemas goes on so. */
@@ -172,7 +175,7 @@ int ids_convert(struct copying *c, const struct conversion *what, struct slice *
 		rc = recoder_translate(o->recoder, &recoding, &result, err);
 	}
 	if (is_value)
-		letters_note_fit(c, rc, err);
+		letters_note_fit(c, rc);
 	if (rc < 0 || result.data == bytes->data)
 		return rc;
 	*bytes = (struct slice){.data = arena_memdup(&c->record_arena, result.data, result.len),

@@ -1,8 +1,8 @@
 /* --dead-letter: records that cannot be decoded, evaluated or serialized go to a topic of the
  * target's cluster, as they are stored and with the headers of transfer/dead_letter.h.
  *
- * Letters are held until the commit, and are part of its transaction. So none is written if the
- * run stops because nothing fits the target's schema. */
+ * Letters are held until the commit, and are part of its transaction. So none of those that
+ * exceed --dead-letter-limit within one transaction is written. */
 #include "cmd/copy/copy_int.h"
 
 #include "base/mem.h"
@@ -10,9 +10,6 @@
 #include "client/admin/admin.h"
 
 #include <inttypes.h>
-
-/* So many values that do not fit, and none that does, show a change of the target's schema. */
-#define MISFITS_MAX 100
 
 int letters_plan(struct copying *c, struct err *err)
 {
@@ -49,11 +46,12 @@ int letters_plan(struct copying *c, struct err *err)
 	return rc;
 }
 
-void letters_note_fit(struct copying *c, int rc, const struct err *why)
+void letters_note_fit(struct copying *c, int rc)
 {
-	c->letters.has_fit |= rc == 0;
-	if (rc == E_MALFORMED && c->letters.misfit_count++ == 0)
-		c->letters.misfit = *why;
+	if (rc == 0)
+		c->letters.misfit_count = 0;
+	else if (rc == E_MALFORMED)
+		c->letters.misfit_count++;
 }
 
 static struct slice slice_dup(struct arena *arena, struct slice bytes)
@@ -83,7 +81,9 @@ int letters_add(struct copying *c, const struct copy_part *part, const struct re
 
 	if (!l->target)
 		return why.code;
-	if (limit > 0 && l->consecutive_count >= limit)
+	/* The records that a filter drops say nothing of the serializer, so they do not interrupt
+	 * its failures. That count includes this record. */
+	if (limit > 0 && MAX(l->consecutive_count, l->misfit_count - 1) >= limit)
 		return dead_letter_refuse(limit, err);
 
 	const struct record stored = record_dup(&l->arena, r);
@@ -108,15 +108,6 @@ int letters_send(struct copying *c, struct err *err)
 	if (l->count == 0)
 		return 0;
 
-	const bool has_written = c->dirty[0]->topic->target->had_records || c->written_count > 0;
-
-	if (!l->has_fit && !c->options.forces && l->misfit_count >= (has_written ? MISFITS_MAX : 1))
-		return err_set(err, E_INVALID,
-			       "no record fits the target's schema: a value %s; correct the "
-			       "expression or the subject, write text with --to-format string, or "
-			       "write the dead letters with --force",
-			       err_message(&l->misfit));
-
 	int rc = copying_begin(c, err);
 
 	for (size_t i = 0; rc == 0 && i < l->count; i++)
@@ -128,18 +119,19 @@ void letters_finish(struct copying *c, enum commit_outcome outcome)
 {
 	struct letters *l = &c->letters;
 
-	if (outcome == COMMIT_DONE && l->count > 0 && !c->options.is_dry) {
+	if (outcome == COMMIT_DONE && l->count > 0) {
 		const struct producer_record *first = &l->items[0];
 		const struct slice message = first->headers[first->header_count - 1].value;
 
-		warning(WARN_EVENT, "%.*s; written to %.*s%s", (int)message.len,
-			(const char *)message.data, STR(first->topic),
+		warning(WARN_EVENT, "%.*s; %swritten to %.*s%s", (int)message.len,
+			(const char *)message.data, c->options.is_dry ? "would be " : "",
+			STR(first->topic),
 			l->count > 1 ? arena_printf(&l->arena, ", with %zu more", l->count - 1)
 				     : "");
 	}
 	/* The next session meets the same records again. */
 	if (outcome == COMMIT_DONE) {
-		l->committed_count += (int64_t)l->count;
+		l->committed_count += c->options.is_dry ? 0 : (int64_t)l->count;
 		l->committed_consecutive_count = l->consecutive_count;
 	} else {
 		l->consecutive_count = l->committed_consecutive_count;

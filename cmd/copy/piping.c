@@ -247,6 +247,8 @@ int piping_add(struct copying *c, const struct copy_part *part, const struct rec
 		rc = piping_track(c, part, r, count, err);
 	if (rc < 0)
 		text->len = start_pos;
+	else
+		c->letters.consecutive_count = 0;
 	return rc;
 }
 
@@ -685,6 +687,8 @@ int piping_run(struct copying *c, struct err *err)
 	struct pipe_run p = {0};
 	int rc;
 
+	if (c->options.is_dry)
+		return 0;
 	if (c->input.text.len == 0)
 		return c->input.first_key ? send_deletes(c, c->dirty[0]->topic->target, err) : 0;
 	out_init(&p.output, output_bytes_max + OUTPUT_READ_BYTES);

@@ -179,6 +179,6 @@ int dead_letter_refuse(int64_t limit, struct err *err)
 
 	return err_set(err, why.code,
 		       "%s; stopping after %" PRId64 " consecutive dead letter%s "
-		       "(--dead-letter-limit)",
+		       "(if the records are at fault, raise --dead-letter-limit)",
 		       err_message(&why), limit, limit == 1 ? "" : "s");
 }

@@ -11,6 +11,8 @@
 
 /* Of the headers that --dead-letter adds. */
 #define DEAD_LETTER_PREFIX "kavka.errors."
+/* The default of --dead-letter-limit: so many failures in a row are the job's mistake. */
+#define DEAD_LETTER_LIMIT_DEFAULT "100"
 
 struct dead_letter {
 	struct str topic;  /* borrowed from the record, and not validated */

@@ -359,6 +359,31 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	run -2 a copy "$T" "$T-to" --dead-letter "$T"
 }
 
+@test "copy --dead-letter: more than 100 failures in a row stop the run, but scattered ones do not" {
+	a topics create "$T" -p 1 --wait
+	seq -f '"x%g"' 101 | a producer "$T"
+	set -- a copy "$T" "$T-to" --jq tonumber --dead-letter "$T.failed"
+	refused "stopping after 100 consecutive dead letters" "$@" --dry-run
+	refused "stopping after 100 consecutive dead letters" "$@"
+	[ -z "$(log "$T.failed")" ]
+	[ "$("$@" --dead-letter-limit 0 --output json | jq .deadLetters)" = 101 ]
+
+	seq 101 | sed 's/.*/"&"\n"x"/' | a producer "$T"
+	[ "$("$@" --output json | jq .deadLetters)" = 101 ]
+	set -- a copy "$T" "$T-piped" --jq tonumber --pipe cat --dead-letter "$T.failed" --offset 101
+	[ "$("$@" --output json | jq .deadLetters)" = 101 ]
+}
+
+@test "copy --dead-letter: dropped records do not interrupt the failures of the serializer" {
+	registry
+	user 1 eu
+	user 1 us
+	user 1 eu
+	set -- edit to --jq 'select(.region.s == "eu") | .id = "none"' --dead-letter "$T.failed"
+	refused "stopping after 1 consecutive" "$@" --dead-letter-limit 1
+	warns "$T-" "$@" --dead-letter-limit 2
+}
+
 @test "copy --dead-letter: unmasked records reach another cluster only in a topic that exists" {
 	table "$T"
 	put 'a:{"email":"x@y"}' 'b:{"email":"x@y"'
@@ -367,6 +392,54 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	b topics create "$T.failed" -p 1 --wait
 	"$@"
 	has b "$T.failed" '{email:x@y'
+}
+
+# ---- Dry runs ------------------------------------------------------------------------------------
+
+@test "copy --dry-run: shows the first results, and counts all offsets" {
+	a topics create "$T" -p 1 --wait
+	seq 3000 | a producer "$T" --batch-size 500
+	set -- a copy "$T" "$T-to" --dry-run
+	run -0 --separate-stderr "$@" --jq 'select(. > 1) | {n: .}'
+	out ''
+	err_has "$T-0: offset 1: would write {\"n\":2}"
+	[ "$(grep -c 'would write' <<<"$stderr")" = 3 ]
+	err_has "Would copy at most 3000 records"
+	"$@" --grep 7 --max-messages 5 --output json | jq -e '.records == 5'
+
+	refused "$T-0: offset 899" "$@" --jq 'if . == 900 then error else . end'
+	is_silent "$@" --jq 'if . == 900 then error else . end' --max-messages 899
+	is_silent "$@" --jq 'if . == 3000 then error else . end'
+	warns "$T-0: offset 899" "$@" --jq 'if . == 900 then error else . end' --dead-letter "$T.failed"
+	err_has "would be written to $T.failed"
+	[[ $(a topics --list) != *"$T"[-.]* && $(a groups --list) != *"$T"* ]]
+}
+
+@test "copy --dry-run: checks the input of --pipe, and a filter of a table deletes nothing" {
+	table "$T"
+	put a:9
+	a copy "$T" "$T-to" --grep 9
+	put a:1
+	is_silent a copy "$T" "$T-to" --grep 9 --dry-run
+	[ "$(log "$T-to")" = a=9 ]
+	set -- a copy "$T" "$T-piped" --pipe 'touch ran' --transaction-records 1 --dry-run
+	refused "cannot carry the record's key" "$@"
+	is_silent "$@" --json
+	[ ! -e ran ]
+}
+
+@test "copy --dry-run: fails where the serializer would, and registers nothing" {
+	registry
+	user 1 eu
+	user 1 eu '{"city":"Brno","street":"Main"}'
+	refused "the schema has 'email'" edit to --jq 'del(.e_mail)' --dry-run
+	refused "extra" edit to --jq '.extra = 1' --dry-run
+	run -0 edit to --jq 'del(.email, .home.street)' --dry-run
+	out_has "would register schemas for subject $T-to-value"
+	out_has '"home":{"city":"Brno"}}'
+	run ! schema_of to
+	run -0 edit to --key u1 --dry-run
+	out_has 'would write {"email":'
 }
 
 # ---- Schemas -------------------------------------------------------------------------------------
@@ -419,15 +492,13 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	[[ ${#lines[@]} == 4 && $output == *Brno* && $output != *street* ]]
 }
 
-@test "copy --jq: the target's subject decides, and the run stops if nothing fits it" {
+@test "copy --jq: the target's subject decides" {
 	registry
 	user 1 eu
 	user 2 us
 	"$KAVKA_BIN" registry register "$T-to-value" \
 		<(echo '{"type":"record","name":"Id","fields":[{"name":"n","type":"int"}]}')
 	refused "email" edit to --jq .
-	refused "no record fits the target's schema" edit to --jq '{m: .id}' --dead-letter "$T.failed"
-	[ -z "$(log "$T.failed")" ]
 	warns "$T-" edit to --jq '{n: (if .id == 1 then 1 else "two" end)}' --dead-letter "$T.failed"
 	err_has "does not fit subject $T-to-value: n"
 	[ "$(log "$T-to")" = 'u1={"n":1}' ]

@@ -430,6 +430,13 @@ shares_work()
 	committed 5,0
 }
 
+@test "exec: by default, the run stops after 100 dead letters in a row" {
+	numbers 102
+	run -1 each false --dead-letter "$T.dead"
+	out_has "$T-0@100: the command exited with status 1; stopping after 100 consecutive"
+	committed 100,0
+}
+
 @test "exec: warns of a dead-letter topic that the broker will not create" {
 	[ -n "${BROKER_IS_OURS:-}" ] || skip "needs auto.create.topics.enable=false"
 	run -0 each true --dead-letter "$T.missing"

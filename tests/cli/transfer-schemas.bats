@@ -43,6 +43,55 @@ migrate() { on prod migrate --to test --topic "$@"; }
 
 register() { on test registry register "$1" <(echo "$2"); }
 
+# api SIDE METHOD PATH [BODY]
+api()
+{
+	curl -sf -X "$2" -H 'Content-Type: application/json' ${4:+-d "$4"} "$(cut -d ' ' -f 1 "$1/out")$3"
+}
+
+# version SIDE SUBJECT FIELDS [JQ]: registers a record of these longs, and prints its id. A field
+# that ends in ? has a default. JQ edits the request.
+version()
+{
+	api "$1" POST "/subjects/$2/versions" "$(jq -nc --arg fields "$3" '{schema: {type: "record",
+		name: "R", fields: [$fields | splits(" ") | {name: rtrimstr("?"), type: "long"} +
+		if endswith("?") then {default: 0} else {} end]}} | '"${4:-.}"' | .schema |= tojson')" | jq .id
+}
+
+# referrer ADDRESS_VERSION: the JQ that makes the record an Order with a reference to it.
+referrer()
+{
+	echo '.schema = {type: "record", name: "Order", fields: [{name: "to", type: "R"}]} |
+		.references = [{name: "R", subject: "address", version: '"$1"'}]'
+}
+
+# versions SIDE SUBJECT: the fields of each live version.
+versions()
+{
+	local number
+
+	for number in $(api "$1" GET "/subjects/$2/versions" | jq '.[]'); do
+		api "$1" GET "/subjects/$2/versions/$number/schema" | jq -r '[.fields[].name] | add'
+	done | xargs
+}
+
+level() { api "$1" GET "/config/$2?defaultToGlobal=true" | jq -r .compatibilityLevel; }
+
+# subjects: two registries whose ids differ, and an empty source $T.
+subjects()
+{
+	registries
+	register people-value "$PERSON"
+	T=$T-s
+	a topics create "$T" -p 1 --wait
+}
+
+# send ID HEX: a record of the source.
+send() { printf '00%08x%s\n' "$1" "$2" | a producer "$T" --value-format hex; }
+
+# copied NAME: the decoded values of a target.
+copied() { on test consumer "$T-$1" --from-beginning -e -q | paste -sd ' '; }
+
 @test "migrate refuses an id that is another schema in the target's registry" {
 	local text="keep schema id 1, which is another schema"
 
@@ -96,6 +145,184 @@ register() { on test registry register "$1" <(echo "$2"); }
 	on prod copy "$T-cart" "$T-cart" --to-profile test
 	run -0 on test consumer "$T-cart" --exit -q -f '%s %h\n'
 	out '{"o":{"cents":1}} '$'\n''{"o":{"cents":2}} h=1'
+}
+
+@test "copy: a subject travels in order, with its metadata and its level" {
+	local one two
+
+	subjects
+	api prod PUT /config '{"compatibility":"FORWARD"}'
+	one=$(version prod "$T-value" a '.metadata.properties.owner = "billing"')
+	two=$(version prod "$T-value" "a b")
+	version prod "$T-value" "a b c"
+	send "$two" 0204
+	send "$one" 06
+	# Into a topic that exists, it is a record that brings the subject.
+	b topics create "$T-given" -p 1 --wait
+	run -0 copy given --dry-run
+	out_has "would register schemas for subject $T-given-value"
+	[ "$(api test GET /subjects)" = '["people-value"]' ]
+	for name in made given; do
+		is_silent copy "$name"
+		[ "$(copied "$name")" = '{"a":1,"b":2} {"a":3}' ]
+		[ "$(versions test "$T-$name-value") $(level test "$T-$name-value")" = "a ab abc FORWARD" ]
+	done
+	api test GET "/subjects/$T-given-value/versions/1" | jq -e '.metadata.properties.owner == "billing"'
+
+	version prod "$T-value" "a b c d"
+	send "$(version prod "$T-value" "a b c d e")" 0202020202
+	is_silent copy given
+	[ "$(versions test "$T-given-value")" = "a ab abc abcd abcde" ]
+}
+
+@test "copy: a subject travels although its history violates its level" {
+	subjects
+	api prod PUT "/config/$T-value" '{"compatibility":"NONE"}'
+	version prod "$T-value" a
+	send "$(version prod "$T-value" b)" 02
+	api prod PUT "/config/$T-value" '{"compatibility":"FULL"}'
+	is_silent copy to
+	[ "$(versions test "$T-to-value") $(level test "$T-to-value")" = "a b FULL" ]
+}
+
+@test "copy: an existing subject keeps its level and its latest version" {
+	local old
+
+	subjects
+	api prod PUT /config '{"compatibility":"FULL"}'
+	old=$(version prod "$T-value" a)
+	send "$(version prod "$T-value" "a b?")" 0204
+	send "$old" 06
+	version test "$T-to-value" "a b?"
+	# Taking back its own version is no loss that would need a confirmation.
+	"$KAVKA_BIN" profile set test protect=confirm
+	is_silent copy to
+	[ "$(copied to)" = '{"a":1,"b":2} {"a":3}' ]
+	[ "$(versions test "$T-to-value") $(level test "$T-to-value")" = "ab BACKWARD" ]
+
+	version test "$T-other-value" z
+	run -1 copy other --dry-run
+	out_has "subject $T-other-value: the schema is incompatible"
+	run -1 copy other
+	out_has "subject $T-other-value"
+	[ "$(versions test "$T-other-value") $(level test "$T-other-value")" = "z BACKWARD" ]
+}
+
+@test "copy: soft-deleted versions and references get ids, and stay deleted" {
+	subjects
+	version prod address a
+	send "$(version prod "$T-value" "" "$(referrer 1)")" 02
+	api prod DELETE "/subjects/$T-value/versions/1"
+	api prod DELETE /subjects/address/versions/1
+	version prod address b
+	send "$(version prod "$T-value" c)" 04
+	send "$(version prod "$T-value" "c d?")" 0608
+	api prod DELETE "/subjects/$T-value/versions/3"
+	is_silent copy to
+	[ "$(copied to)" = '{"to":{"a":1}} {"c":2} {"c":3,"d":4}' ]
+	[ "$(versions test "$T-to-value")" = c ]
+	[ "$(versions test address)" != a ]
+	is_silent copy to --group again --offset beginning
+	[ "$(api test GET "/subjects/$T-to-value/versions?deleted=true")" = "[1,2,3]" ]
+}
+
+@test "copy: versions that differ only in their references stay apart" {
+	subjects
+	version prod address a
+	version prod address "a b?"
+	send "$(version prod "$T-value" "" "$(referrer 1)")" 02
+	send "$(version prod "$T-value" "" "$(referrer 2)")" 0406
+	is_silent copy to --dry-run
+	is_silent copy to
+	[ "$(copied to)" = '{"to":{"a":1}} {"to":{"a":2,"b":3}}' ]
+	[ "$(versions test address)" = "a ab" ]
+}
+
+@test "copy: the subjects of other strategies keep their names" {
+	subjects
+	version prod "$T-app.Paid" a
+	send "$(version prod "$T-app.Paid" "a b?")" 0204
+	send "$(version prod app.Sent c)" 06
+	is_silent copy to
+	[ "$(copied to)" = '{"a":1,"b":2} {"c":3}' ]
+	[ "$(versions test "$T-app.Paid"), $(versions test app.Sent)" = "a ab, c" ]
+	[ -z "$(versions test "$T-to-value")" ]
+}
+
+@test "copy: a record with the schema of another topic brings that subject as far as it needs" {
+	subjects
+	version prod first-value a
+	send "$(version prod first-value "a b?")" 0204
+	version prod first-value "a b? c?"
+	is_silent copy to
+	[ "$(versions test "$T-to-value")" = "a ab" ]
+}
+
+@test "copy: a GUID stays if the target has it, and else becomes its id" {
+	local guid
+
+	subjects
+	version prod address a
+	version prod address "a b?"
+	version prod "$T-value" "" "$(referrer 2)"' | .metadata.properties.owner = "billing"'
+	guid=$(api prod GET "/subjects/$T-value/versions/1" | jq -r '.guid | gsub("-"; "")')
+	a producer "$T" --value-format hex <<<"01${guid}0204"
+	is_silent copy same
+	[ "$(on test consumer "$T-same" --from-beginning -e -q --value-format hex)" = "01${guid}0204" ]
+	[ "$(copied same)" = '{"to":{"a":1,"b":2}}' ]
+
+	# Here the reference gets another version.
+	api test DELETE "/subjects/$T-same-value"
+	api test DELETE "/subjects/$T-same-value?permanent=true"
+	api test DELETE /subjects/address
+	is_silent copy other
+	[ "$(copied other)" = '{"to":{"a":1,"b":2}}' ]
+}
+
+@test "copy: within one registry, a target that it creates gets the subject and follows it" {
+	local name
+
+	subjects
+	api prod PUT "/config/$T-value" '{"compatibility":"FORWARD"}'
+	version prod "$T-key" k
+	send "$(version prod "$T-value" a)" 02
+	a topics create "$T-given" -p 1 --wait
+	version prod "$T-taken-value" "a z?"
+	on prod copy "$T" "$T-made" --dry-run
+	[ -z "$(versions prod "$T-made-value")" ]
+	for _ in 1 2; do
+		for name in made given taken; do
+			is_silent on prod copy "$T" "$T-$name"
+		done
+		version prod "$T-value" "a b"
+	done
+	[ "$(versions prod "$T-made-value") $(level prod "$T-made-value")" = "a ab FORWARD" ]
+	[ "$(versions prod "$T-made-key")" = k ]
+	[ "$(versions prod "$T-given-value"),$(versions prod "$T-taken-value")" = ,az ]
+
+	# Another cluster may have another registry.
+	is_silent on prod copy "$T" "$T-far" --to "$OTHER" --force
+	[ -z "$(versions prod "$T-far-value")" ]
+}
+
+@test "copy: within one registry, a refusal or an outage does not stop the records" {
+	local url
+
+	subjects
+	url=$(cut -d ' ' -f 1 prod/out)
+	send "$(version prod "$T-value" a)" 02
+	api prod PUT /mode '{"mode":"READONLY"}'
+	run -0 on prod copy "$T" "$T-refused"
+	out_has "cannot transfer subject $T-refused-value"
+	api prod PUT /mode '{"mode":"READWRITE"}'
+	"$KAVKA_BIN" profile add guarded -b "$OTHER" "schema.registry.url=$url" protect=read-only
+	run -0 on prod copy "$T" "$T-guarded"
+	out_has "the schema registry has protect=read-only"
+	"$support_dir/schema-registry" stop prod
+	run -0 on prod copy "$T" "$T-down"
+	out_has "cannot transfer subject $T-down-key"
+	out_has "Copied 1 record"
+	KAVKA_REGISTRY_URL=http://[ is_silent a copy "$T" "$T-invalid"
 }
 
 @test "copy: a key that gets another id is placed by its new bytes" {
