@@ -7,8 +7,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define CONVERT_BLOCK_BYTES 65536
-
 int text_decoder_init(struct text_decoder *d, const char *encoding, struct err *err)
 {
 	*d = (struct text_decoder){0};
@@ -16,8 +14,7 @@ int text_decoder_init(struct text_decoder *d, const char *encoding, struct err *
 	out_init(&d->text, SIZE_MAX / 2);
 	if (!encoding)
 		return 0;
-	d->converter = iconv_open("UTF-8", encoding);
-	if ((intptr_t)d->converter == -1)
+	if (charset_open(&d->charset, encoding, CHARSET_TO_UTF8) < 0)
 		return err_set(err, E_USAGE, "unknown encoding '%s' (iconv -l lists them)",
 			       encoding);
 	d->encoding = encoding;
@@ -26,8 +23,7 @@ int text_decoder_init(struct text_decoder *d, const char *encoding, struct err *
 
 void text_decoder_fini(struct text_decoder *d)
 {
-	if (d->encoding)
-		iconv_close(d->converter);
+	charset_close(&d->charset);
 	out_fini(&d->raw);
 	out_fini(&d->text);
 }
@@ -37,26 +33,18 @@ static void text_convert(struct text_decoder *d, struct str block)
 {
 	const bool is_end = block.len == 0;
 	const size_t start = d->text.len;
-	int error = E2BIG;
 
 	out_bytes(&d->raw, block.data, block.len);
 
-	char *from = (char *)d->raw.data;
-	size_t left = d->raw.len;
+	struct str rest = {(const char *)d->raw.data, d->raw.len};
+	const int rc = charset_convert(&d->charset, &rest, &d->text);
 
-	while (error == E2BIG) {
-		char *to = (char *)out_reserve(&d->text, CONVERT_BLOCK_BYTES);
-		size_t room = CONVERT_BLOCK_BYTES;
-		/* Some converters hold a character back until they are flushed. */
-		char **input = is_end && left == 0 ? NULL : &from;
-
-		error = iconv(d->converter, input, &left, &to, &room) == SIZE_MAX ? errno : 0;
-		d->text.len += CONVERT_BLOCK_BYTES - room;
-	}
-	d->is_invalid = error == EILSEQ || (error == EINVAL && is_end);
-	if (left > 0)
-		memmove(d->raw.data, from, left);
-	d->raw.len = left;
+	if (is_end)
+		charset_flush(&d->charset, &d->text);
+	d->is_invalid = rc == -EILSEQ || (rc < 0 && is_end);
+	if (rest.len > 0)
+		memmove(d->raw.data, rest.data, rest.len);
+	d->raw.len = rest.len;
 	for (size_t i = start; i < d->text.len; i++)
 		d->line_count += d->text.data[i] == '\n';
 }

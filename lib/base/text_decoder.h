@@ -1,17 +1,16 @@
 /* Turns input into text, block by block. Text is UTF-8 without a leading byte order mark. Another
- * encoding is converted by iconv if the user names it, and is never guessed. Without one, the bytes
+ * encoding is converted (charset.h) if the user names it, and never guessed. Without one, the bytes
  * are not validated. The result does not depend on how the input is split into blocks. No I/O. */
 #ifndef KAVKA_BASE_TEXT_DECODER_H
 #define KAVKA_BASE_TEXT_DECODER_H
 
 #include "buf.h"
+#include "charset.h"
 #include "err.h"
 
-#include <iconv.h>
-
 struct text_decoder {
-	const char *encoding; /* NULL: `converter` is not open */
-	iconv_t converter;
+	const char *encoding; /* NULL: `charset` is not open */
+	struct charset charset;
 	struct out raw;     /* the start of an incomplete character */
 	struct out text;    /* the last result */
 	size_t held_len;    /* at the start of `text`: bytes that may begin a byte order mark */

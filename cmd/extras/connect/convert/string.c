@@ -2,23 +2,18 @@
 #include "cmd/extras/connect/convert/convert.h"
 
 #include "base/affix.h"
+#include "base/charset.h"
 #include "base/utf8.h"
 
-#include <errno.h>
-#include <iconv.h>
 #include <strings.h>
 
 #define ENCODING_KEY "converter.encoding"
-#define CHUNK_BYTES 4096
-#define YEN_SIGN "\xc2\xa5"
-#define OVERLINE "\xe2\x80\xbe"
 
 struct string_converter {
 	struct out text;
 	bool is_utf8;
-	iconv_t encoder, decoder; /* unless is_utf8 */
-	size_t unit_len;          /* of the encoding's code unit */
-	bool is_jis_roman;        /* iconv decodes a backslash as YEN_SIGN */
+	struct charset encoder, decoder; /* unless is_utf8 */
+	size_t unit_len;                 /* of the encoding's code unit */
 };
 
 static const struct config_def string_keys[] = {
@@ -30,74 +25,29 @@ static const struct config_def string_keys[] = {
 	{0},
 };
 
-static bool charset_open(iconv_t *out, const char *to, const char *from)
-{
-	*out = iconv_open(to, from);
-	return (intptr_t)*out != -1;
-}
-
-/* Passes `input` through iconv. Returns the rest, which begins at the first inconvertible
- * sequence. */
-static struct str charset_run(iconv_t charset, struct str input, struct out *out)
-{
-	char chunk[CHUNK_BYTES], *from = (char *)(uintptr_t)input.data;
-	bool is_full;
-
-	do {
-		char *to = chunk;
-		size_t room = sizeof(chunk);
-
-		is_full = iconv(charset, from ? &from : NULL, &input.len, &to, &room) == SIZE_MAX &&
-			  errno == E2BIG;
-		out_bytes(out, chunk, sizeof(chunk) - room);
-	} while (is_full);
-	return (struct str){from, input.len};
-}
-
 /* As in Java, a character that the encoding lacks becomes '?'. */
 static void string_from_utf8(struct string_converter *c, struct str text)
 {
-	for (text = charset_run(c->encoder, text, &c->text); text.len > 0;) {
+	while (charset_convert(&c->encoder, &text, &c->text) < 0) {
 		size_t bad, len = utf8_char_len((const uint8_t *)text.data, text.len, &bad);
+		struct str replacement = STR_LIT("?");
 
 		len = len > 0 ? len : bad;
-		charset_run(c->encoder, STR_LIT("?"), &c->text);
-		text = charset_run(c->encoder, (struct str){text.data + len, text.len - len},
-				   &c->text);
+		charset_convert(&c->encoder, &replacement, &c->text);
+		text = (struct str){text.data + len, text.len - len};
 	}
-	charset_run(c->encoder, STR_NULL, &c->text);
-}
-
-/* In Shift_JIS, iconv takes the bytes 0x5C and 0x7E from JIS X 0201, and Java from ASCII. No other
- * bytes give these two characters. */
-static void restore_ascii(struct out *text)
-{
-	struct str rest = convert_text_of(text);
-
-	for (text->len = 0; rest.len > 0; text->len++) {
-		if (str_skip(&rest, STR_LIT(YEN_SIGN))) {
-			text->data[text->len] = '\\';
-		} else if (str_skip(&rest, STR_LIT(OVERLINE))) {
-			text->data[text->len] = '~';
-		} else {
-			text->data[text->len] = (uint8_t)*rest.data++;
-			rest.len--;
-		}
-	}
+	charset_flush(&c->encoder, &c->text);
 }
 
 static void string_to_utf8(struct string_converter *c, struct str bytes)
 {
-	for (bytes = charset_run(c->decoder, bytes, &c->text); bytes.len > 0;) {
+	while (charset_convert(&c->decoder, &bytes, &c->text) < 0) {
 		size_t len = MIN(c->unit_len, bytes.len);
 
 		out_text(&c->text, "\xef\xbf\xbd");
-		bytes = charset_run(c->decoder, (struct str){bytes.data + len, bytes.len - len},
-				    &c->text);
+		bytes = (struct str){bytes.data + len, bytes.len - len};
 	}
-	charset_run(c->decoder, STR_NULL, &c->text);
-	if (c->is_jis_roman)
-		restore_ascii(&c->text);
+	charset_flush(&c->decoder, &c->text);
 }
 
 static int string_encode(void *self, UNUSED struct str topic, const struct data_value *value,
@@ -144,16 +94,16 @@ static bool charset_is(const char *name, const char *utf_suffix)
 static void string_validate(const struct connect_config *config, struct connect_problems *problems)
 {
 	const char *name = connect_config_text(config, ENCODING_KEY);
-	iconv_t charset;
+	struct charset charset;
 
 	/* Java and iconv disagree about the byte order of these. */
 	if (charset_is(name, "16") || charset_is(name, "32"))
 		connect_problems_invalid(problems, config, ENCODING_KEY,
 					 "name the byte order: %sBE or %sLE", name, name);
-	else if (strchr(name, '/') || !charset_open(&charset, name, "UTF-8"))
+	else if (strchr(name, '/') || charset_open(&charset, name, CHARSET_FROM_UTF8) < 0)
 		connect_problems_invalid(problems, config, ENCODING_KEY, "unknown character set");
 	else
-		iconv_close(charset);
+		charset_close(&charset);
 }
 
 static int string_create(void **self, const struct plugin_context *context, struct err *err)
@@ -164,19 +114,16 @@ static int string_create(void **self, const struct plugin_context *context, stru
 	out_init(&c->text, CONVERT_BYTES_MAX);
 	c->is_utf8 = charset_is(name, "8");
 	if (!c->is_utf8) {
-		if (!charset_open(&c->encoder, name, "UTF-8"))
-			return err_sys(err, -errno, "character set %s", name);
-		if (!charset_open(&c->decoder, "UTF-8", name)) {
-			int rc = -errno;
+		int rc = charset_open(&c->encoder, name, CHARSET_FROM_UTF8);
 
-			iconv_close(c->encoder);
+		if (rc == 0)
+			rc = charset_open(&c->decoder, name, CHARSET_TO_UTF8);
+		if (rc < 0) {
+			charset_close(&c->encoder);
 			return err_sys(err, rc, "character set %s", name);
 		}
 		string_from_utf8(c, STR_LIT("?"));
 		c->unit_len = MAX(c->text.len, 1);
-		out_reset(&c->text);
-		string_to_utf8(c, STR_LIT("\\"));
-		c->is_jis_roman = str_is(convert_text_of(&c->text), YEN_SIGN);
 		out_reset(&c->text);
 	}
 	*self = c;
@@ -187,10 +134,8 @@ static void string_free(void *self)
 {
 	struct string_converter *c = self;
 
-	if (!c->is_utf8) {
-		iconv_close(c->encoder);
-		iconv_close(c->decoder);
-	}
+	charset_close(&c->encoder);
+	charset_close(&c->decoder);
 	out_fini(&c->text);
 }
 

@@ -53,6 +53,13 @@ static void a_named_encoding_is_converted(void **state UNUSED)
 	assert_decoded("windows-1258", STR_LIT("ha"), "ha");
 }
 
+static void shift_jis_has_the_backslash_and_the_tilde(void **state UNUSED)
+{
+	/* The second byte of a character may be either, and the wide yen sign is another one. */
+	assert_decoded("Shift_JIS", STR_LIT("\\\x95\\~\x83~\x81\x8f"), "\\表~ミ￥");
+	assert_decoded("windows-1252", STR_LIT("\\\xa5"), "\\¥");
+}
+
 static void text_ends_before_an_invalid_character(void **state UNUSED)
 {
 	struct text_decoder decoder;
@@ -96,6 +103,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_a_leading_mark_is_removed),
 		cmocka_unit_test(a_named_encoding_is_converted),
+		cmocka_unit_test(shift_jis_has_the_backslash_and_the_tilde),
 		cmocka_unit_test(text_ends_before_an_invalid_character),
 		cmocka_unit_test(a_loaded_file_is_valid_text),
 	};
