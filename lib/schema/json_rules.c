@@ -228,24 +228,28 @@ static int property_rule_order(const void *left, const void *right)
 	return property_order(a->name, b->name);
 }
 
+/* After the dependencies. */
 static void properties_compile(struct compiler *c, struct object_rule *rule)
 {
 	const struct json_node *declared = keyword(c, "properties");
 	const struct json_node *required = keyword(c, "required");
-	struct property_rule *all = arena_array(
-		c->arena, member_count(declared) + json_node_length(required) + 1, sizeof(*all));
-	uint64_t bit = 1;
-	size_t count = 0;
+	size_t cap = member_count(declared) + json_node_length(required) + 1, count = 0;
+
+	for (size_t i = 0; i < rule->dependency_count; i++)
+		cap += 1 + json_node_length(rule->dependencies[i].json);
+
+	struct property_rule *all = arena_array(c->arena, cap, sizeof(*all));
 
 	JSON_FOREACH_MEMBER (member, declared)
-		all[count++] = (struct property_rule){member->key, rule_of(c, member), 0, true};
-	JSON_FOREACH_ELEMENT (name, required) {
-		if (name->type != JSON_STRING)
-			continue;
-		all[count++] = (struct property_rule){.name = name->text, .required_bit = bit};
-		rule->required_bits |= bit;
-		rule->has_unmarked_required |= bit == 0;
-		bit <<= 1;
+		all[count++] = (struct property_rule){member->key, rule_of(c, member), true, false};
+	JSON_FOREACH_ELEMENT (name, required)
+		if (name->type == JSON_STRING)
+			all[count++] = (struct property_rule){name->text, .is_required = true};
+	for (size_t i = 0; i < rule->dependency_count; i++) {
+		all[count++] = (struct property_rule){.name = rule->dependencies[i].json->key};
+		JSON_FOREACH_ELEMENT (name, rule->dependencies[i].json)
+			if (name->type == JSON_STRING)
+				all[count++] = (struct property_rule){.name = name->text};
 	}
 	qsort(all, count, sizeof(*all), property_rule_order);
 	rule->properties = all;
@@ -257,11 +261,13 @@ static void properties_compile(struct compiler *c, struct object_rule *rule)
 
 		struct property_rule *merged = &all[rule->property_count - 1];
 
-		merged->required_bit |= all[i].required_bit;
+		merged->is_required |= all[i].is_required;
 		merged->is_declared |= all[i].is_declared;
 		if (all[i].is_declared)
 			merged->rule = all[i].rule;
 	}
+	for (size_t i = 0; i < rule->property_count; i++)
+		rule->required_count += all[i].is_required;
 }
 
 static const struct object_rule *object_compile(struct compiler *c)
@@ -276,7 +282,6 @@ static const struct object_rule *object_compile(struct compiler *c)
 				   .names = rule_of(c, keyword(c, "propertyNames")),
 				   .members = range_of(c, "minProperties", "maxProperties")};
 
-	properties_compile(c, &rule);
 	rule.patterns = arena_array(c->arena, member_count(patterns), sizeof(*rule.patterns));
 	JSON_FOREACH_MEMBER (member, patterns)
 		rule.patterns[rule.pattern_count++] =
@@ -288,6 +293,7 @@ static const struct object_rule *object_compile(struct compiler *c)
 		JSON_FOREACH_MEMBER (member, maps[i])
 			rule.dependencies[rule.dependency_count++] =
 				(struct dependency_rule){member, rule_of(c, member)};
+	properties_compile(c, &rule);
 	return arena_memdup(c->arena, &rule, sizeof(rule));
 }
 

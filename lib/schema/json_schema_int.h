@@ -44,12 +44,11 @@ struct array_rule {
 	bool is_set, has_rest, has_contains;
 };
 
-/* A name that "properties" or "required" has. */
+/* A name that "properties", "required" or a dependency has. */
 struct property_rule {
 	struct str name;
 	const struct rule *rule;
-	uint64_t required_bit; /* 0: it is not required, or beyond the 64th that is */
-	bool is_declared;
+	bool is_declared, is_required;
 };
 
 struct pattern_rule {
@@ -69,8 +68,8 @@ struct object_rule {
 	struct dependency_rule *dependencies;
 	size_t property_count, pattern_count, dependency_count;
 	const struct rule *additional, *names;
-	uint64_t required_bits;
-	bool has_additional, has_unmarked_required;
+	size_t required_count; /* of distinct names */
+	bool has_additional;
 	struct count_range members;
 };
 

@@ -252,17 +252,6 @@ static int check_array(struct validator *v, const struct rule *rule, const struc
 
 /* ---- Objects ------------------------------------------------------------------------------ */
 
-static int check_required(const struct json_node *names, const struct json_node *object,
-			  struct err *err)
-{
-	JSON_FOREACH_ELEMENT (name, names) {
-		if (name->type == JSON_STRING && !json_node_find(object, name->text))
-			return err_set(err, E_MALFORMED, "the property '%s' is required",
-				       name->text.data);
-	}
-	return 0;
-}
-
 static const struct property_rule *property_find(const struct object_rule *o, struct str name)
 {
 	size_t low = 0, high = o->property_count;
@@ -279,6 +268,23 @@ static const struct property_rule *property_find(const struct object_rule *o, st
 			low = middle + 1;
 	}
 	return NULL;
+}
+
+/* `is_present` has an element for each of the rule's properties, of which `name` is one. */
+static bool has_property(const struct object_rule *o, const bool *is_present, struct str name)
+{
+	return is_present[property_find(o, name) - o->properties];
+}
+
+static int check_required(const struct object_rule *o, const bool *is_present,
+			  const struct json_node *names, struct err *err)
+{
+	JSON_FOREACH_ELEMENT (name, names) {
+		if (name->type == JSON_STRING && !has_property(o, is_present, name->text))
+			return err_set(err, E_MALFORMED, "the property '%s' is required",
+				       name->text.data);
+	}
+	return 0;
 }
 
 /* As a check, but 1 if a keyword has evaluated the member. `known` may be NULL. */
@@ -313,34 +319,37 @@ static int check_object(struct validator *v, const struct rule *rule,
 			const struct json_node *object, struct err *err)
 {
 	const struct object_rule *o = rule->object;
-	uint64_t found_bits = 0;
-	size_t index = 0;
+	bool *is_present = xcalloc(o->property_count, sizeof(*is_present));
+	size_t index = 0, required_count = 0;
 	int rc = 0;
 
-	for (const struct json_node *member = object->first; member; member = member->next) {
+	for (const struct json_node *member = object->first; member && rc == 0;
+	     member = member->next) {
 		const struct property_rule *known = property_find(o, member->key);
-		const int evaluated = check_member(v, o, known, member, err);
 
-		if (evaluated < 0)
-			return evaluated;
-		if (evaluated)
+		rc = check_member(v, o, known, member, err);
+		if (rc > 0)
 			mark_evaluated(v, object, index);
-		if (known)
-			found_bits |= known->required_bit;
+		rc = MIN(rc, 0);
+		if (known && !is_present[known - o->properties]) {
+			is_present[known - o->properties] = true;
+			required_count += known->is_required;
+		}
 		index++;
 	}
-	if (found_bits != o->required_bits || o->has_unmarked_required)
-		rc = check_required(json_node_get(rule->json, "required"), object, err);
+	if (rc == 0 && required_count < o->required_count)
+		rc = check_required(o, is_present, json_node_get(rule->json, "required"), err);
 	for (size_t i = 0; i < o->dependency_count && rc == 0; i++) {
 		const struct dependency_rule *dependency = &o->dependencies[i];
 
-		if (!json_node_find(object, dependency->json->key))
+		if (!has_property(o, is_present, dependency->json->key))
 			continue;
 		if (dependency->json->type == JSON_ARRAY)
-			rc = check_required(dependency->json, object, err);
+			rc = check_required(o, is_present, dependency->json, err);
 		else
 			rc = check(v, dependency->rule, object, err);
 	}
+	free(is_present);
 	if (rc < 0)
 		return rc;
 	return check_count(rule, o->members, "minProperties", "maxProperties", object->count, err);
