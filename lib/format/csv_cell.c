@@ -1,5 +1,6 @@
 #include "format/csv_cell.h"
 
+#include "base/affix.h"
 #include "json/scan.h"
 
 #include <ctype.h>
@@ -47,6 +48,64 @@ enum csv_type csv_infer(struct str text)
 		if (text.data[i] == '.' || text.data[i] == '+' || text.data[i] == '-')
 			return CSV_NUMBER;
 	return CSV_STRING;
+}
+
+bool csv_is_null_word(struct str text)
+{
+	static const char *const words[] = {"", "NA", "N/A", "#N/A", "NULL", "NaN", "\\N", "-"};
+
+	if (text.len > strlen("NULL") || (text.len > 0 && isdigit((uint8_t)text.data[0])))
+		return false;
+	for (size_t i = 0; i < ARRAY_LEN(words); i++)
+		if (str_is_nocase(text, words[i]))
+			return true;
+	return false;
+}
+
+/* Skips any of the marks, which end with NULL. True if there was one. */
+static bool csv_skip_marks(struct str *text, const char *const *marks)
+{
+	const size_t len = text->len;
+
+	for (size_t i = 0; marks[i] && text->len > 0;)
+		i = marks[i][0] == text->data[0] && str_skip(text, str_of(marks[i])) ? 0 : i + 1;
+	return text->len < len;
+}
+
+static size_t csv_skip_digits(struct str *text)
+{
+	size_t count = 0;
+
+	while (count < text->len && isdigit((uint8_t)text->data[count]))
+		count++;
+	*text = (struct str){text->data + count, text->len - count};
+	return count;
+}
+
+#define BLANKS " ", "\u00a0", "\u202f"
+#define CURRENCIES "$", "€", "£", "¥", "₹"
+
+bool csv_resembles_number(struct str text)
+{
+	static const char *const before[] = {BLANKS, CURRENCIES, "(", "+", "-", "\u2212", NULL};
+	static const char *const after[] = {BLANKS, CURRENCIES, ")", "%", "-", NULL};
+	static const char *const grouping[] = {BLANKS, ",", ".", "'", NULL};
+
+	csv_skip_marks(&text, before);
+
+	size_t digit_count = csv_skip_digits(&text);
+	struct str rest = text;
+
+	while (digit_count > 0 && csv_skip_marks(&rest, grouping) && csv_skip_digits(&rest) == 3)
+		text = rest;
+	rest = text;
+	if ((str_skip(&rest, STR_LIT(",")) || str_skip(&rest, STR_LIT("."))) &&
+	    csv_skip_digits(&rest) > 0) {
+		text = rest;
+		digit_count++;
+	}
+	csv_skip_marks(&text, after);
+	return digit_count > 0 && text.len == 0;
 }
 
 bool csv_needs_guard(struct str text)

@@ -14,7 +14,7 @@ enum csv_type {
 	/* Only a schema gives these. */
 	CSV_REAL,     /* a number, NaN or an infinity */
 	CSV_UNION,    /* as CSV_AUTO, but an integer of any size is a number */
-	CSV_TEMPORAL, /* a date or time as text, or else a number */
+	CSV_TEMPORAL, /* a date or time as text */
 };
 
 /* Is it a number in JSON's syntax? That excludes leading zeros and a plus sign. */
@@ -22,6 +22,10 @@ bool csv_is_number(struct str text);
 /* The type of a cell that is not empty. What could be an identifier stays a string: 007, +420123,
  * 12E3, and integers beyond 2^53, which many JSON parsers round. */
 enum csv_type csv_infer(struct str text);
+/* Is it how R, Excel or a database writes a missing number, such as NA? */
+bool csv_is_null_word(struct str text);
+/* Would a person read a number here, as in 1,250 or 12,5 or $12.50 or (5%)? */
+bool csv_resembles_number(struct str text);
 
 /* Would a spreadsheet evaluate this text, or is it such text with leading apostrophes? It is then
  * written with one more apostrophe in front, which csv_unguard() removes. */

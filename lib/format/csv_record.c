@@ -1,5 +1,6 @@
 #include "format/csv_record.h"
 
+#include "base/affix.h"
 #include "base/calendar.h"
 #include "base/map.h"
 #include "base/utf8.h"
@@ -7,6 +8,7 @@
 
 #include <ctype.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -17,35 +19,21 @@
 /* The numbers in a header that are taken for years. */
 #define YEAR_MIN 1900
 #define YEAR_MAX 2100
-/* So many cells of a column are compared with its name. */
-#define SAMPLE_CELLS_MAX 1000
 
 enum csv_warning { WARN_SHORT_ROW, WARN_DECIMAL_COMMA, WARN_REPEATED_HEADER };
 
-/* What a cell tells of its column's type. */
+/* What a cell tells of its column's type. A refusal quotes a column's first and last kind. */
 enum cell_kind {
-	CELL_INTEGER, /* without a sign, so it may also be a code */
-	CELL_NUMBER,
+	CELL_FRACTION,
+	CELL_INTEGER,
 	CELL_BOOLEAN,
 	CELL_JSON,
-	CELL_COMMA, /* text that --decimal-comma would make a number */
-	CELL_WORD,
-	CELL_CODE, /* digits that are no number: 01234, or an integer beyond 2^53 */
+	CELL_NOTATION, /* a number in another notation, which is text: 1,250 or $12.50 */
+	CELL_TEXT,     /* also 01234, and an integer beyond 2^53 */
+	CELL_NULL,     /* such as NA, which is text in a column of text */
 	CELL_KIND_COUNT,
 };
 #define KIND(name) (1u << CELL_##name)
-
-/* What a cell looks like, by which a row of data is told from a header. */
-enum shape {
-	SHAPE_WORD,
-	SHAPE_NUMBER,
-	SHAPE_YEAR,
-	SHAPE_BOOLEAN,
-	SHAPE_JSON,
-	SHAPE_TIME,
-	SHAPE_ADDRESS, /* of mail, or a URL */
-	SHAPE_UUID,
-};
 
 struct csv_column {
 	struct map_node node;
@@ -61,11 +49,6 @@ struct csv_column {
 		int64_t line;
 		const char *text;
 	} first_cells[CELL_KIND_COUNT];
-	/* Of the first cells that are not empty */
-	struct {
-		unsigned count, word_count;
-		unsigned alike_count; /* they resemble the name */
-	} sample;
 };
 
 static const char *const csv_type_names[] = {[CSV_AUTO] = "auto",
@@ -151,6 +134,15 @@ static int csv_type_of(const char *option, struct str *name)
 	return -1;
 }
 
+static void csv_set_type(struct csv_column *c, enum csv_type type)
+{
+	/* A column of times may have numbers beside its text, as an export does for a time that has
+	 * no readable form. */
+	if (type != CSV_NUMBER || c->field.type != CSV_TEMPORAL)
+		c->field.type = type;
+	c->is_typed = true;
+}
+
 static int csv_apply_options(struct csv_records *r, struct err *err)
 {
 	const struct csv_record_options *o = &r->options;
@@ -160,10 +152,8 @@ static int csv_apply_options(struct csv_records *r, struct err *err)
 	for (size_t i = 0; i < o->type_count; i++) {
 		int type = csv_type_of(o->types[i], &name);
 
-		for (size_t k = 0; str_is_null(name) && k < r->column_count; k++) {
-			r->columns[k].field.type = (enum csv_type)type;
-			r->columns[k].is_typed = true;
-		}
+		for (size_t k = 0; str_is_null(name) && k < r->column_count; k++)
+			csv_set_type(&r->columns[k], (enum csv_type)type);
 	}
 	for (size_t i = 0; i < o->type_count; i++) {
 		int type = csv_type_of(o->types[i], &name);
@@ -173,8 +163,7 @@ static int csv_apply_options(struct csv_records *r, struct err *err)
 		c = csv_find(r, name, "column-type", err);
 		if (!c)
 			return E_USAGE;
-		c->field.type = (enum csv_type)type;
-		c->is_typed = true;
+		csv_set_type(c, (enum csv_type)type);
 	}
 	if (!o->key_column)
 		return 0;
@@ -279,94 +268,103 @@ static bool csv_write_number(struct out *out, struct str text)
 	return csv_is_number((struct str){(const char *)out->data + begin, out->len - begin});
 }
 
-static bool csv_is_digits(struct str text)
+/* Of any size, and also with leading zeros. */
+static bool csv_is_integer(struct str text)
 {
+	str_skip(&text, STR_LIT("-"));
 	for (size_t i = 0; i < text.len; i++)
 		if (text.data[i] < '0' || text.data[i] > '9')
 			return false;
 	return text.len > 0;
 }
 
-/* `is_text`: the cell is quoted, and therefore neither a number nor a boolean. */
-static enum cell_kind csv_cell_kind(const struct csv_records *r, struct str text, bool is_text)
+static bool csv_has_decimal_comma(struct str text)
 {
-	const bool has_decimal_comma = r->options.has_decimal_comma;
-	enum csv_type type = csv_infer(text);
 	char buffer[NUMBER_LEN_MAX];
+
+	return memchr(text.data, ',', text.len) &&
+	       csv_infer(csv_swap_separators(text, buffer)) == CSV_NUMBER;
+}
+
+static enum cell_kind csv_cell_kind(const struct csv_records *r, const struct csv_cell *cell)
+{
+	const struct str text = cell->is_quoted ? cell->text : csv_trim(cell->text);
+	const bool expects_comma = r->options.has_decimal_comma;
+	const enum csv_type type = csv_infer(text);
 
 	if (type == CSV_JSON)
 		return CELL_JSON;
-	/* Where the comma is also the delimiter, such a number has to be quoted. */
-	if (type == CSV_STRING && memchr(text.data, ',', text.len) &&
-	    csv_infer(csv_swap_separators(text, buffer)) == CSV_NUMBER)
-		return has_decimal_comma ? CELL_NUMBER : CELL_COMMA;
-	if (type == CSV_STRING)
-		return csv_is_digits(text) ? CELL_CODE : CELL_WORD;
-	if (is_text || (has_decimal_comma && memchr(text.data, '.', text.len)))
-		return CELL_WORD;
+	if (type == CSV_STRING && csv_has_decimal_comma(text))
+		return expects_comma ? CELL_FRACTION : CELL_NOTATION;
+	/* Quotes mark text, except where a comma may have required them. Python writes a missing
+	 * number as "". */
+	if (cell->is_quoted && r->has_quoted_text && text.len > 0 && !strchr(text.data, ','))
+		return CELL_TEXT;
 	if (type == CSV_BOOLEAN)
 		return CELL_BOOLEAN;
-	return csv_is_digits(text) ? CELL_INTEGER : CELL_NUMBER;
+	if (csv_is_integer(text))
+		return type == CSV_NUMBER ? CELL_INTEGER : CELL_TEXT;
+	if (type == CSV_NUMBER)
+		return expects_comma && memchr(text.data, '.', text.len) ? CELL_NOTATION
+									 : CELL_FRACTION;
+	if (csv_is_null_word(text))
+		return CELL_NULL;
+	if (isalpha((uint8_t)text.data[0]))
+		return CELL_TEXT;
+	return csv_is_number(text) || csv_resembles_number(text) ? CELL_NOTATION : CELL_TEXT;
 }
 
-/* The type of a column with cells of these kinds; CSV_AUTO if there is none. */
+/* The type of a column with cells of these kinds. */
 static enum csv_type csv_type_of_kinds(unsigned kinds)
 {
-	if (kinds & KIND(CODE))
-		kinds &= ~KIND(INTEGER);
-	if (kinds && !(kinds & ~(KIND(COMMA) | KIND(WORD) | KIND(CODE))))
-		return CSV_STRING;
-	switch (kinds) {
+	switch (kinds & ~KIND(NULL)) {
 	case KIND(INTEGER):
-	case KIND(NUMBER):
-	case KIND(INTEGER) | KIND(NUMBER): return CSV_NUMBER;
+	case KIND(FRACTION):
+	case KIND(INTEGER) | KIND(FRACTION): return CSV_NUMBER;
 	case KIND(BOOLEAN): return CSV_BOOLEAN;
 	case KIND(JSON): return CSV_JSON;
-	default: return CSV_AUTO;
+	default: return CSV_STRING;
 	}
 }
 
-static enum csv_type csv_type_of_kind(enum cell_kind kind)
-{
-	return csv_type_of_kinds(1u << kind);
-}
-
-/* Names two cells that differ in type, or the one with a comma. */
+/* Names two cells that differ in type. */
 static int csv_refuse_column(const struct csv_column *c, struct err *err)
 {
-	static const char *const words[] = {[CSV_STRING] = "text",
-					    [CSV_NUMBER] = "a number",
-					    [CSV_BOOLEAN] = "a boolean",
-					    [CSV_JSON] = "JSON"};
-	unsigned kinds = c->kinds;
+	static const char *const words[] = {[CELL_FRACTION] = "a decimal fraction",
+					    [CELL_INTEGER] = "a number",
+					    [CELL_BOOLEAN] = "a boolean",
+					    [CELL_JSON] = "JSON",
+					    [CELL_NOTATION] = "another notation",
+					    [CELL_TEXT] = "text",
+					    [CELL_NULL] = "text"};
+	const int one = __builtin_ctz(c->kinds);
+	int other = CELL_TEXT;
 
-	if (kinds & KIND(COMMA) && !(kinds & ~(KIND(COMMA) | KIND(INTEGER) | KIND(NUMBER))))
-		return err_set(err, E_MALFORMED,
-			       "column '%s' has '%s' in line %" PRId64 ": give --decimal-comma if "
-			       "that is a decimal fraction, else --column-type '%s=string'",
-			       c->name.data, c->first_cells[CELL_COMMA].text,
-			       c->first_cells[CELL_COMMA].line, c->name.data);
-	if (kinds & KIND(CODE) && kinds & KIND(NUMBER))
-		kinds &= ~KIND(INTEGER);
+	while (other > one && !(c->kinds >> other & 1))
+		other--;
+	if (other == one)
+		other = CELL_NULL;
 
-	const enum cell_kind one = (enum cell_kind)__builtin_ctz(kinds);
-	enum cell_kind other = one;
+	const char *text = c->first_cells[other].text;
 
-	while (!(kinds >> other & 1) || csv_type_of_kind(other) == csv_type_of_kind(one))
-		other++;
 	return err_set(err, E_MALFORMED,
 		       "column '%s' has %s in line %" PRId64 " ('%s') and %s in line %" PRId64
-		       " ('%s'): give --column-type '%s=string', or auto to type each cell",
-		       c->name.data, words[csv_type_of_kind(one)], c->first_cells[one].line,
-		       c->first_cells[one].text, words[csv_type_of_kind(other)],
-		       c->first_cells[other].line, c->first_cells[other].text, c->name.data);
+		       " ('%s'): give %s--column-type '%s=string', or auto to type each cell",
+		       c->name.data, words[one], c->first_cells[one].line, c->first_cells[one].text,
+		       words[other], c->first_cells[other].line, text,
+		       other == CELL_NOTATION && csv_has_decimal_comma(str_of(text))
+			       ? "--decimal-comma if that is a decimal fraction, else "
+			       : "",
+		       c->name.data);
 }
 
 static int csv_fix_type(struct csv_column *c, struct err *err)
 {
 	const enum csv_type type = csv_type_of_kinds(c->kinds);
+	const bool has_quantities = c->kinds & KIND(FRACTION) ||
+				    (c->kinds & ~KIND(NULL)) == (KIND(INTEGER) | KIND(NOTATION));
 
-	if (type == CSV_AUTO || (c->type != CSV_AUTO && type != c->type))
+	if ((type == CSV_STRING && has_quantities) || (c->type != CSV_AUTO && type != c->type))
 		return csv_refuse_column(c, err);
 	c->type = type;
 	return 0;
@@ -374,14 +372,14 @@ static int csv_fix_type(struct csv_column *c, struct err *err)
 
 /* The type of a cell in a column whose type is inferred, or E_MALFORMED. */
 static int csv_infer_cell(struct csv_records *r, const struct csv_row *row, size_t index,
-			  bool is_text, struct err *err)
+			  struct err *err)
 {
 	struct csv_column *c = &r->columns[index];
 	const struct str text = row->cells[index].text;
-	const enum cell_kind kind = csv_cell_kind(r, text, is_text);
+	const enum cell_kind kind = csv_cell_kind(r, &row->cells[index]);
 
 	if (c->is_typed || c->field.is_declared)
-		return (int)csv_type_of_kind(kind);
+		return (int)csv_type_of_kinds(1u << kind);
 	if (!(c->kinds >> kind & 1)) {
 		r->infers_types = true;
 		c->kinds |= 1u << kind;
@@ -390,12 +388,13 @@ static int csv_infer_cell(struct csv_records *r, const struct csv_row *row, size
 		if (r->is_rewound && csv_fix_type(c, err) < 0)
 			return E_MALFORMED;
 	}
-	if (c->kinds == KIND(COMMA) && csv_warns(r, WARN_DECIMAL_COMMA))
+	if ((c->kinds & ~KIND(NULL)) == KIND(NOTATION) && csv_has_decimal_comma(text) &&
+	    csv_warns(r, WARN_DECIMAL_COMMA))
 		r->warning = arena_printf(&r->arena,
 					  "line %" PRId64 ": '%s' in column '%s' is taken as text "
 					  "(--decimal-comma makes it a number)",
 					  row->line, text.data, c->name.data);
-	return (int)(r->is_rewound ? c->type : csv_type_of_kind(kind));
+	return (int)(r->is_rewound ? c->type : csv_type_of_kinds(1u << kind));
 }
 
 static bool csv_write_boolean(struct out *out, struct str text)
@@ -441,13 +440,14 @@ static int csv_cell_type(struct csv_records *r, const struct csv_row *row, size_
 	    !strpbrk(cell->text.data, ".eE"))
 		return CSV_NUMBER;
 	if (type == CSV_UNION)
-		return (int)csv_type_of_kind(csv_cell_kind(r, cell->text, is_text));
-	return csv_infer_cell(r, row, index, is_text, err);
+		return (int)csv_type_of_kinds(1u << csv_cell_kind(r, cell));
+	return csv_infer_cell(r, row, index, err);
 }
 
 /* Appends the JSON of a cell that is not empty. */
 static int csv_write_cell(struct csv_records *r, const struct csv_row *row, size_t index,
-			  enum csv_type column_type, struct out *out, struct err *err)
+			  enum csv_type column_type, bool is_nullable, struct out *out,
+			  struct err *err)
 {
 	const struct csv_column *c = &r->columns[index];
 	const struct csv_cell *cell = &row->cells[index];
@@ -461,6 +461,10 @@ static int csv_write_cell(struct csv_records *r, const struct csv_row *row, size
 		return type;
 	if (type == CSV_STRING)
 		json_write_string(out, csv_unguard(cell->text));
+	else if (is_nullable && csv_is_null_word(text))
+		out_text(out, "null");
+	else if (column_type == CSV_TEMPORAL && type == CSV_NUMBER && !c->is_typed)
+		wanted = "a date or time";
 	else if (type == CSV_TEMPORAL)
 		json_write_string(out, text);
 	else if (type == CSV_JSON && json_write_compact(out, text, NULL) < 0)
@@ -472,7 +476,11 @@ static int csv_write_cell(struct csv_records *r, const struct csv_row *row, size
 		wanted = !is_comma && strchr(text.data, ',') ? "a number (see --decimal-comma)"
 							     : "a number";
 	if (wanted && column_type == CSV_TEMPORAL)
-		wanted = "a number, or a date or time as in 2026-08-01 17:30:00";
+		return err_set(err, E_MALFORMED,
+			       "column '%s': '%.80s' is not a date or time as in 2026-08-01 "
+			       "17:30:00 (--column-type '%s=number' takes numbers in the schema's "
+			       "unit)",
+			       c->name.data, cell->text.data, c->name.data);
 	return wanted ? err_set(err, E_MALFORMED, "column '%s': '%.80s' is not %s", c->name.data,
 				cell->text.data, wanted)
 		      : 0;
@@ -502,7 +510,8 @@ static int csv_write_member(struct csv_records *r, const struct csv_row *row, si
 		out_byte(&r->value, ',');
 	out_bytes(&r->value, c->member.data, c->member.len);
 	if (!is_empty)
-		return csv_write_cell(r, row, index, c->field.type, &r->value, err);
+		return csv_write_cell(r, row, index, c->field.type,
+				      c->field.empty == CSV_EMPTY_NULL, &r->value, err);
 	out_text(&r->value, c->field.empty == CSV_EMPTY_STRING ? "\"\"" : "null");
 	return 0;
 }
@@ -524,7 +533,7 @@ static int csv_read_key(struct csv_records *r, const struct csv_row *row, struct
 		return 0;
 	}
 	out_reset(&r->key_json);
-	rc = csv_write_cell(r, row, index, type, &r->key_json, err);
+	rc = csv_write_cell(r, row, index, type, false, &r->key_json, err);
 	*key = (struct slice){.data = r->key_json.data, .len = r->key_json.len};
 	return rc;
 }
@@ -595,147 +604,64 @@ static bool csv_repeats_header(struct csv_records *r, const struct csv_row *row)
 	return true;
 }
 
-/* Whether the column exists, and its name is this number. */
-static bool csv_is_named(const struct csv_records *r, size_t index, size_t number)
+/* A number or a date: 7, 007, 12,5, 2026-08-01 or 8/1/26, but not 25%. `name` is terminated. */
+static bool csv_resembles_data(struct str name)
 {
-	return index < r->column_count && csv_is_digits(r->columns[index].name) &&
-	       strtoul(r->columns[index].name.data, NULL, 10) == number;
+	char digit[2];
+
+	return csv_is_number(name) || csv_is_integer(name) ||
+	       (csv_resembles_number(name) && strpbrk(name.data, ".,")) ||
+	       sscanf(name.data, "%*4[0-9]%*1[-./]%*2[0-9]%*1[-./]%1[0-9]", digit) == 1;
 }
 
-/* Whether a number may name this column: one of consecutive years, or of indexes from 0, as in a
- * pivot table or from pandas. A single one is more likely an id or a date of birth. */
+/* The column's name as a number; -1 if it is none, or if there is no such column. */
+static long csv_name_number(const struct csv_records *r, size_t index)
+{
+	if (index >= r->column_count || !csv_is_integer(r->columns[index].name))
+		return -1;
+	return strtol(r->columns[index].name.data, NULL, 10);
+}
+
+static bool csv_are_years(long left, long right)
+{
+	return MIN(left, right) >= YEAR_MIN && MAX(left, right) <= YEAR_MAX &&
+	       (left < right || left == right + 1);
+}
+
+/* Whether a number may name this column: its neighbors make it one of a series of years, or of a
+ * count from 0 or 1. A single number is more likely an id or a year of birth. */
 static bool csv_is_label(const struct csv_records *r, size_t i)
 {
-	const size_t n = strtoul(r->columns[i].name.data, NULL, 10);
-	const bool ascends = csv_is_named(r, i - 1, n - 1) || csv_is_named(r, i + 1, n + 1);
-	const bool descends = csv_is_named(r, i - 1, n + 1) || csv_is_named(r, i + 1, n - 1);
+	const long left = csv_name_number(r, i - 1), n = csv_name_number(r, i);
+	const long right = csv_name_number(r, i + 1);
 
-	if (!csv_is_digits(r->columns[i].name))
-		return false;
-	if (n >= YEAR_MIN && n <= YEAR_MAX)
-		return ascends || descends;
-	return ascends && n <= i && i - n <= 1 && csv_is_named(r, i - n, 0);
+	if (left >= 0)
+		return (n > 0 && n - 1 == left) || csv_are_years(left, n);
+	return ((n == 0 || n == 1) && right == n + 1) || csv_are_years(n, right);
 }
 
-/* Without a header, the first row of data would be lost. */
+/* Without a header, the first row of data would be lost. A name that an option or the schema has
+ * proves that the row is a header. */
 static int csv_read_first_row(struct csv_records *r, const struct csv_row *row, struct err *err)
 {
-	const char *number = NULL;
+	const int rc = r->columns ? 0 : csv_read_header(r, row, err);
+	const char *data = NULL;
 
 	r->has_header = true;
-	r->header_line = row->line;
-
-	int rc = r->columns ? 0 : csv_read_header(r, row, err);
-
-	for (size_t i = r->column_count; rc == 0 && i-- > 0;) {
+	for (size_t i = 0; rc == 0 && i < r->column_count; i++) {
 		const struct csv_column *c = &r->columns[i];
 
-		if (!csv_is_number(c->name))
-			continue;
 		if (c->is_typed || c->field.is_declared || c == r->key)
 			return 0;
-		if (!csv_is_label(r, i))
-			number = c->name.data;
+		if (!data && csv_resembles_data(c->name) && !csv_is_label(r, i))
+			data = c->name.data;
 	}
-	if (!number)
+	if (!data)
 		return rc;
 	return err_set(err, E_MALFORMED,
-		       "the header has the number '%s': give --columns if this row is data, else "
-		       "that column's type, as in --column-type %s=number",
-		       number, number);
-}
-
-/* `text` is terminated. */
-static enum shape csv_shape(struct str text)
-{
-	const enum csv_type type = csv_infer(text);
-	const char *at = strchr(text.data, '@');
-
-	if (text.len == strlen("YYYY") && csv_is_digits(text)) {
-		const long year = strtol(text.data, NULL, 10);
-
-		return year >= YEAR_MIN && year <= YEAR_MAX ? SHAPE_YEAR : SHAPE_NUMBER;
-	}
-	if (type == CSV_NUMBER || csv_is_digits(text))
-		return SHAPE_NUMBER;
-	if (type != CSV_STRING)
-		return type == CSV_JSON ? SHAPE_JSON : SHAPE_BOOLEAN;
-	if (csv_begins_temporal(text))
-		return SHAPE_TIME;
-	if ((at && at > text.data && strchr(at, '.')) || strstr(text.data, "://"))
-		return SHAPE_ADDRESS;
-	if (text.len == strlen("01234567-89ab-cdef-0123-456789abcdef") &&
-	    strspn(text.data, "0123456789abcdefABCDEF-") == text.len)
-		return SHAPE_UUID;
-	return SHAPE_WORD;
-}
-
-/* Whether the texts are equal but for their numbers, as user7 and user12. */
-static bool csv_is_same_pattern(const char *a, const char *b)
-{
-	while (*a) {
-		const size_t a_digits = strspn(a, "0123456789"), b_digits = strspn(b, "0123456789");
-
-		if (a_digits > 0 && b_digits > 0) {
-			a += a_digits;
-			b += b_digits;
-		} else if (*a++ != *b++) {
-			return false;
-		}
-	}
-	return !*b;
-}
-
-static void csv_sample_row(struct csv_records *r, const struct csv_row *row)
-{
-	for (size_t i = 0; i < MIN(row->count, r->column_count); i++) {
-		struct csv_column *c = &r->columns[i];
-
-		if (c->name.len == 0 || c->sample.count == SAMPLE_CELLS_MAX)
-			continue;
-
-		const char *data = row->cells[i].text.data;
-		const struct str text = str_of(data + strspn(data, " \t"));
-
-		if (text.len == 0)
-			continue;
-
-		const enum shape name = csv_shape(c->name), cell = csv_shape(text);
-		bool is_alike = cell == name || (name == SHAPE_NUMBER && cell == SHAPE_YEAR);
-
-		if (name == SHAPE_WORD)
-			is_alike = csv_is_same_pattern(c->name.data, text.data);
-		c->sample.count++;
-		c->sample.word_count += cell == SHAPE_WORD;
-		c->sample.alike_count += is_alike;
-	}
-}
-
-/* The first row is data if a cell of it resembles one below it, unless another is clearly a name,
- * such as a word above numbers or a year above amounts. Words above other words prove nothing. */
-static int csv_check_header(const struct csv_records *r, struct err *err)
-{
-	const struct csv_column *alike = NULL;
-
-	for (size_t i = 0; i < r->column_count; i++) {
-		const struct csv_column *c = &r->columns[i];
-		const bool is_word = csv_shape(c->name) == SHAPE_WORD;
-		const bool differs = c->sample.alike_count * 2 < c->sample.count &&
-				     (!is_word || c->sample.word_count == 0);
-		const bool is_alike = r->has_records ? c->sample.alike_count > 0 : !is_word;
-
-		if (differs || c->field.is_declared || c == r->key || (is_alike && c->is_typed))
-			return 0;
-		if (is_alike && !alike)
-			alike = c;
-	}
-	if (!alike)
-		return 0;
-	return err_set(err, E_MALFORMED,
-		       "line %" PRId64 ": '%.40s' in the header looks like data: give --columns if "
-		       "this row is data, else that column's type, as in --column-type '%s=%s'",
-		       r->header_line, alike->name.data, alike->name.data,
-		       csv_type_names[csv_type_of_kinds(alike->kinds)]);
+		       "'%.40s' in the header looks like data: give --columns if this row is data, "
+		       "else that column's type, as in --column-type '%s=number'",
+		       data, data);
 }
 
 static bool csv_is_blank(const struct csv_row *row)
@@ -773,8 +699,6 @@ static int csv_read_row(struct csv_records *r, const struct csv_row *row, struct
 	rc = csv_check_delimiter(r, row, err);
 	if (rc == 0)
 		rc = csv_check_width(r, row, err);
-	if (!r->is_rewound)
-		csv_sample_row(r, row);
 	r->has_records = true;
 	out_reset(&r->value);
 	out_byte(&r->value, '{');
@@ -804,8 +728,6 @@ int csv_records_parse(struct csv_records *r, const struct csv_row *row, struct l
 
 int csv_records_rewind(struct csv_records *r, struct err *err)
 {
-	if (!r->options.columns && csv_check_header(r, err) < 0)
-		return E_MALFORMED;
 	r->is_rewound = true;
 	r->has_header = r->options.columns != NULL;
 	r->has_records = r->has_short_row = false;

@@ -1,10 +1,11 @@
 /* Rows of CSV as records. The first row names the columns, and each later row becomes a JSON object
  * with these names. One column may be the key.
  *
- * A column's type is the one given for it, else the one in the value's schema, else the one that
- * all its cells have (csv_cell.h). Integers beside codes such as 01234 are text; any other mixture
- * is an error. Quotes make a number or a boolean a string, unless the header and the row have every
- * cell quoted, as some programs always do. The digits of a number are never changed.
+ * A column's type is the one given for it, else the one in the value's schema. Otherwise it is
+ * number, boolean or JSON if all its cells are that or null (csv_cell.h), and else text. A column
+ * is refused if that would make text of what are plainly quantities: it has a decimal fraction, or
+ * only integers and numbers in another notation. Quotes make a cell text, unless the header and the
+ * row have every cell quoted, as some programs always do. The digits of a number are never changed.
  *
  * So the input, or its first part, is parsed twice. The records before csv_records_rewind() have
  * the types of their own cells, and serve only for checks. */
@@ -35,7 +36,6 @@ struct csv_records {
 	struct csv_column *columns; /* NULL until they are known */
 	size_t column_count;
 	const struct csv_column *key; /* NULL: none */
-	int64_t header_line;
 	bool is_header_quoted;
 	bool has_header, has_records, has_short_row; /* in this pass */
 	bool is_rewound;
@@ -59,7 +59,7 @@ void csv_records_fini(struct csv_records *r);
 MUST_USE int csv_records_parse(struct csv_records *r, const struct csv_row *row,
 			       struct line_record *out, struct err *err);
 /* Fixes the columns' types by the rows so far, and expects the input again from its start.
- * E_MALFORMED if a column has no single type, or if the header looks like one of the rows. */
+ * E_MALFORMED if a column is refused. */
 MUST_USE int csv_records_rewind(struct csv_records *r, struct err *err);
 
 #endif

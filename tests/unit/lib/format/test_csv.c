@@ -3,6 +3,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -160,20 +161,72 @@ static void a_column_has_one_type(void **state)
 	READS("a\n1\n9007199254740993", "{\"a\":\"1\"}{\"a\":\"9007199254740993\"}", PLAIN);
 	READS("a,b\n1,x\n,y\n-2.5,",
 	      "{\"a\":1,\"b\":\"x\"}{\"a\":null,\"b\":\"y\"}{\"a\":-2.5,\"b\":null}", PLAIN);
-	READS("a\nN/A\n3",
-	      "column 'a' has a number in line 3 ('3') and text in line 2 ('N/A'): give "
-	      "--column-type 'a=string', or auto to type each cell",
-	      PLAIN);
-	READS("a\n1\n0.5\n007", "column 'a' has a number in line 3 ('0.5') and text in line 4...",
-	      PLAIN);
-	READS("a\ntrue\n[1]", "column 'a' has a boolean in line 2 ('true') and JSON...", PLAIN);
+	READS("a\n12\n12A\n\"1,2\"", "{\"a\":\"12\"}{\"a\":\"12A\"}{\"a\":\"1,2\"}", PLAIN);
+	READS("a\n-1\n-9007199254740993", "{\"a\":\"-1\"}{\"a\":\"-9007199254740993\"}", PLAIN);
+	READS("a\ntrue\n[1]\n1", "{\"a\":\"true\"}{\"a\":\"[1]\"}{\"a\":\"1\"}", PLAIN);
+	READS("a,b\n 9 ,x\n  ,y", "{\"a\":9,\"b\":\"x\"}{\"a\":null,\"b\":\"y\"}", PLAIN);
 	READS("a;b\n1,5;2",
 	      "(line 2: '1,5' in column 'a' is taken as text (--decimal-comma makes it a number))"
 	      "{\"a\":\"1,5\",\"b\":2}",
 	      PLAIN);
-	READS("a;b\n2;2\n1,5;2", "column 'a' has '1,5' in line 3: give --decimal-comma...", PLAIN);
 	READS("a;b\n1,5;2\nx;3", "{\"a\":\"1,5\",\"b\":2}{\"a\":\"x\",\"b\":3}", PLAIN);
 	READS("k,a\n1,1\nx,x", "1={}x={}", .records = {.key_column = "k", .is_key_only = true});
+}
+
+static void a_word_for_null_is_null_unless_the_column_is_text(void **state)
+{
+	static const char *const typed[] = {"number"}, *const by_cell[] = {"auto"};
+
+	(void)state;
+	READS("a,b,c,d,e,f,g\nNA,N/A,#N/A,NULL,NaN,\\N,-\n1,2,3,4,0.5,true,[]",
+	      "{\"a\":null,\"b\":null,\"c\":null,\"d\":null,\"e\":null,\"f\":null,\"g\":null}...",
+	      PLAIN);
+	READS("a,b\nNA,NA\nCZ,-", "{\"a\":\"NA\",\"b\":\"NA\"}{\"a\":\"CZ\",\"b\":\"-\"}", PLAIN);
+	READS("a\n1\nNA\n1A", "{\"a\":\"1\"}{\"a\":\"NA\"}{\"a\":\"1A\"}", PLAIN);
+	READS("a,b\n1,1\n\"NA\",2", "{\"a\":\"1\",\"b\":1}{\"a\":\"NA\",\"b\":2}", PLAIN);
+	READS("a,b\n\"\",\"\"\n1,\"x\"", "{\"a\":null,\"b\":\"\"}{\"a\":1,\"b\":\"x\"}", PLAIN);
+	READS("a\nNA", "{\"a\":null}", .records = {.types = typed, .type_count = 1});
+	READS("a\n1\nNA", "{\"a\":1}{\"a\":\"NA\"}",
+	      .records = {.types = by_cell, .type_count = 1});
+	READS("k\n1\nNA", "1={}line 3: column 'k': 'NA' is not a number",
+	      .records = {.key_column = "k", .is_key_json = true});
+}
+
+static const char *read_below_an_integer(const char *cell)
+{
+	char input[ROW_BYTES_MAX];
+
+	snprintf(input, sizeof(input), "a;b\n7;x\n%s;y", cell);
+	return read_in_blocks((struct reading){0}, str_of(input), SIZE_MAX);
+}
+
+static void quantities_never_become_text(void **state)
+{
+	static const char *const notations[] = {
+		"1,250", "\"1,250,000\"", "1.250,5", "1 250", "1\u00a0250", "1'250",   "$12.50",
+		"12 €",  "(5)",           "5%",      "+5",    ".5",         "\u22125", "5-",
+		"1E5"};
+	static const char *const texts[] = {"12/3",  "12-14", "602 00", "65+", "1.2.3",
+					    "1,2,3", "3.",    "$",      "#5",  "\"5\""};
+
+	(void)state;
+	READS("a\n1\n0.5\n007",
+	      "column 'a' has a decimal fraction in line 3 ('0.5') and text in line 4 ('007'): "
+	      "give "
+	      "--column-type 'a=string', or auto to type each cell",
+	      PLAIN);
+	READS("a;b\n2;2\nNA;2\n1,5;2",
+	      "column 'a' has a number in line 2 ('2') and another notation in line 4 ('1,5'): "
+	      "give "
+	      "--decimal-comma if...",
+	      PLAIN);
+	READS("a;b\n1,5;2\n1.5;2", "column 'a' has a decimal fraction in line 2 ('1,5') and...",
+	      .records.has_decimal_comma = true);
+	for (size_t i = 0; i < ARRAY_LEN(notations); i++)
+		assert_matches(read_below_an_integer(notations[i]),
+			       "column 'a' has a number in line 2 ('7') and another notation...");
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+		assert_matches(read_below_an_integer(texts[i]), "{\"a\":\"7\",...");
 }
 
 static void a_later_row_cannot_change_a_type(void **state)
@@ -181,57 +234,24 @@ static void a_later_row_cannot_change_a_type(void **state)
 	(void)state;
 	READS("a\n01\n2", "{\"a\":\"01\"}{\"a\":\"2\"}", .head_len = 5);
 	READS("a\n2\n01", "{\"a\":2}line 3: column 'a' has a number in line 2...", .head_len = 4);
-	READS("a\nx\n2", "{\"a\":\"x\"}line 3: column 'a' has a number in line 3...",
-	      .head_len = 4);
+	READS("a\nx\n2", "{\"a\":\"x\"}{\"a\":\"2\"}", .head_len = 4);
+	READS("a\n2\nNA", "{\"a\":2}{\"a\":null}", .head_len = 4);
+	READS("a\nNA\n2", "{\"a\":\"NA\"}line 3: column 'a' has a number in line 3...",
+	      .head_len = 5);
 	READS("a\n2\nx", "{\"a\":2}line 3: column 'a' has a number in line 2...", .head_len = 2);
 }
 
-static void a_number_in_the_header_must_be_confirmed(void **state)
+static void a_header_with_a_number_or_a_date_must_be_confirmed(void **state)
 {
-	static const char *const typed[] = {"2026=number"};
-
-	(void)state;
-	READS("a,31,2026\nx,1,2", "line 1: the header has the number '31'...", PLAIN);
-	READS("1,2\n3,4", "line 1: the header has the number '1'...", PLAIN);
-	READS("0,ann\n1,bob", "line 1: the header has the number '0'...", PLAIN);
-	READS("ann,1,2\nbob,3,4", "line 1: the header has the number '1'...", PLAIN);
-	READS("ann,1990\nbob,1985", "line 1: the header has the number '1990'...", PLAIN);
-	READS("a,2025,2026\nx,1,2", "{\"a\":\"x\",\"2025\":1,\"2026\":2}", PLAIN);
-	READS("a,2026,2025\nx,1,2", "{\"a\":\"x\",\"2026\":1,\"2025\":2}", PLAIN);
-	READS("a,31,2026\nx,1,2", "{\"a\":\"x\",\"31\":1,\"2026\":2}",
-	      .records = {.types = typed, .type_count = 1});
-}
-
-static void a_header_that_resembles_its_rows_is_refused(void **state)
-{
-	static const char *const typed[] = {"0=number"};
+	static const char *const typed[] = {"31=number"};
 	static const char *const headless[] = {
-		"ann,0,1\nbob,3,4",
-		"ann,0,1",
-		"0,1\n0.5,2",
-		"ann, true\nbob, false",
-		"ann,1990,1991\nbob,1985,2001",
-		"ann,01234\nbob,90210",
-		"ann,true\nbob,false",
-		"ann,2026-08-01\nbob,2026-09-30 17:30",
-		"ann,ann@example.com\nbob,bob@example.org",
-		"ann,https://example.com/\nbob,http://example.org/b",
-		"ann,[1]\nbob,[]",
-		"ann,user7\nbob,user12",
-		"ann,10.0.0.1\nbob,192.168.1.20",
-		"ann,red\nbob,blue\ncy,red",
-		"3f2504e0-4f89-11d3-9a0c-0305e82c3301\nc9bf9e57-1685-4c89-bafb-ff5af830be8a",
-	};
+		"1,ann",         "ann,1990",       "ann,2,3",      "1,ann,2",         "ann,1,2,4",
+		"ann,2011,2001", "2001,2011,2005", "a,31,2026",    "ann,0.5",         "ann,01234",
+		"ann;12,5",      "ann,2026-08-01", "ann,1.8.2026", "ann,8/1/26 9:00", "ann,-1,0"};
 	static const char *const headed[] = {
-		"id,0,1\n7,3,4",
-		"0,1\nann,bob",
-		"2025,2026\n1950,7\n1,2000\n3,4",
-		"name,2026-08-01\nann,5",
-		"type,size\ntype,5",
-		"key,line1\nkey1,Main Street 1",
-		"@type,mail\nx,ann@example.com",
-		"name,color\nann,red",
-	};
+		"0,1",         "id,0,1,2",         "student,1,2,sum",
+		"month,01,02", "town,2001,2011",   "a,2026,2025",
+		"25%,65+,1st", "ann,red\nbob,red", "line1,true\nline2,false"};
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(headless); i++)
@@ -240,8 +260,9 @@ static void a_header_that_resembles_its_rows_is_refused(void **state)
 	for (size_t i = 0; i < ARRAY_LEN(headed); i++)
 		assert_null(strstr(read_in_blocks((struct reading){0}, str_of(headed[i]), 5),
 				   "header"));
-	READS("0,1\n3,4", "{\"0\":3,\"1\":4}", .records = {.types = typed, .type_count = 1});
-	READS("k1,v\nk2,v", "k2={\"v\":\"v\"}", .records = {.key_column = "k1"});
+	READS("a,31,2026\nx,1,2", "{\"a\":\"x\",\"31\":1,\"2026\":2}",
+	      .records = {.types = typed, .type_count = 1});
+	READS("k,7\nx,1", "x={\"7\":1}", .records = {.key_column = "k"});
 	READS("a,x\na,y", "{\"a\":\"a\",\"b\":\"x\"}{\"a\":\"a\",\"b\":\"y\"}",
 	      .reader = {.lacks_header = true}, .records = {.columns = "a,b"});
 }
@@ -389,9 +410,10 @@ int main(void)
 		cmocka_unit_test(quotes_hold_delimiters_and_line_breaks),
 		cmocka_unit_test(cells_keep_their_digits),
 		cmocka_unit_test(a_column_has_one_type),
+		cmocka_unit_test(a_word_for_null_is_null_unless_the_column_is_text),
+		cmocka_unit_test(quantities_never_become_text),
 		cmocka_unit_test(a_later_row_cannot_change_a_type),
-		cmocka_unit_test(a_number_in_the_header_must_be_confirmed),
-		cmocka_unit_test(a_header_that_resembles_its_rows_is_refused),
+		cmocka_unit_test(a_header_with_a_number_or_a_date_must_be_confirmed),
 		cmocka_unit_test(a_column_becomes_the_key),
 		cmocka_unit_test(what_is_lost_or_ambiguous_names_its_line),
 		cmocka_unit_test(formulas_stay_text_and_numbers_stay_numbers),
