@@ -10,6 +10,7 @@
 #include "json/write.h"
 #include "output/escape.h"
 #include "output/print.h"
+#include "schema/serde_fields.h"
 
 #include <stdlib.h>
 
@@ -20,7 +21,7 @@ struct csv_output_column {
 	struct json_value nested;     /* at that path in the current record */
 	struct json_value cell;       /* of the current record */
 	bool has_cell;
-	bool was_found; /* in any record that was printed */
+	bool was_found; /* in the schema, or in any record that was printed */
 };
 
 struct csv_format {
@@ -171,7 +172,8 @@ static int csv_format_set(struct csv_format *c, size_t index, struct str name,
 	if (!column && c->knows_columns)
 		return err_set(err, E_MALFORMED,
 			       "the field '%.*s' is not in the header, which has the fields of the "
-			       "first record (--columns lists those to print)",
+			       "first record and of the latest schema, if any (--columns lists "
+			       "those to print)",
 			       STR(name));
 	if (!column)
 		column = csv_format_add(c, name);
@@ -357,13 +359,27 @@ static int csv_format_part(struct formatter *f, const struct record_view *v, enu
 	return rc;
 }
 
+static void csv_format_declare(void *ctx, struct str name)
+{
+	struct csv_format *c = ctx;
+
+	if (csv_format_find(c, name))
+		return;
+	csv_format_add(c, name)->was_found = true;
+	c->found_count++;
+}
+
 /* Fills the cells of the columns, and adds the columns if this is the first value. */
 static int csv_format_record(struct csv_format *c, struct formatter *f, const struct record_view *v,
 			     struct err *err)
 {
 	struct str key = STR_NULL, value;
-	size_t old_count = c->column_count;
 	int rc = csv_format_part(f, v, SERDE_VALUE, &value, err);
+
+	if (rc == 0 && !c->knows_columns && f->is_json)
+		rc = serde_latest_fields(f->serde, v->topic, csv_format_declare, c, err);
+
+	const size_t old_count = c->column_count;
 
 	if (rc == 0 && c->key)
 		rc = csv_format_part(f, v, SERDE_KEY, &key, err);
