@@ -333,8 +333,8 @@ is_empty_group()
 	produce --input csv --value-format avro --value-schema avro <<<$'p,f\n'"$amounts"$'\n"5",05'
 	both_print $'p,f\n'"$amounts"$'\n5.00,5' --value-format avro --output csv
 	both_print $'p,f\n0.53,0' --value-format avro --output csv --jq '.p > 0 and .p < 1'
-	run --separate-stderr -1 produce --input csv --value-format avro <<<$'p,f\nN/A,1'
-	err_has "column 'p': 'N/A' is not a number"
+	run --separate-stderr -1 produce --input csv --value-format avro <<<$'p,f\nN/A,N/A'
+	err_has "column 'f': 'N/A' is not a number"
 }
 
 @test "data: the readable form is searched, and read back from JSON and CSV" {
@@ -353,10 +353,13 @@ is_empty_group()
 	both_print $'p,d,t\n12.50,20666,1785605400000' --no-readable --output csv --columns p,d,t
 	consume --value-format avro --readable --output csv >export.csv
 	produce --value-format avro --input csv <export.csv
-	produce --value-format avro --input csv <<<$'p,d,t,b\n12.5,020666, 2026-08-01 19:30+02,-1.250'
+	produce --value-format avro --input csv --column-type d=number \
+		<<<$'p,d,t,b\n12.5,020666, 2026-08-01 19:30+02,-1.250'
 	[ "$(consume --value-format hex | uniq -c | awk '{print $1}')" = 3 ]
-	run --separate-stderr -1 produce --value-format avro --input csv <<<$'p,d,t,b\n1,1.8.2026,1,1'
-	err_has "column 'd': '1.8.2026' is not a number, or a date"
+	for date in 1.8.2026 20260801; do
+		run --separate-stderr -1 produce --value-format avro --input csv <<<$'p,d\n1,'$date
+		err_has "column 'd': '$date' is not a date or time"
+	done
 	"$KAVKA_BIN" registry sample "$T-value" | produce --value-format registry
 	run -0 "$KAVKA_BIN" registry sample "$T-key" --if-exists
 	out ''
@@ -382,7 +385,7 @@ is_empty_group()
 }
 
 @test "data: every Avro and Protobuf type has the same bytes after export and import" {
-	local time_ms=${EPOCHSECONDS}000
+	local time_ms=${EPOCHSECONDS}000 types
 
 	for format in avro protobuf; do
 		fresh_name
@@ -391,7 +394,10 @@ is_empty_group()
 		consume --output hex >original
 		[ "$(wc -l <original)" -eq "$(wc -l <records)" ]
 		consume --value-format "$format" --output csv >export.csv
-		run -0 produce --value-format "$format" --input csv --timestamp "$time_ms" <export.csv
+		# A time that has no readable form is exported as a number.
+		mapfile -t types < <(sed 1q export.csv | tr , '\n' | sed -n 's/^time.*/--column-type=&=number/p')
+		run -0 produce --value-format "$format" --input csv "${types[@]}" \
+			--timestamp "$time_ms" <export.csv
 		out ''
 		consume --output hex | cmp - <(cat original original)
 		consume --value-format auto --readable --json -c "$(wc -l <records)" >export.json

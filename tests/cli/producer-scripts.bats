@@ -110,7 +110,7 @@ refuses()
 	refuses "-D '\r'" < <(printf 'a\rb\r')
 	refuses "--yes" -K: -Z <<<k:v
 	refuses "--columns" --input csv <<<$'ann,1\nbob,2'
-	refuses "--column-type" --input csv <<<$'n\n1\nnone'
+	refuses "--column-type" --input csv <<<$'n\n1.5\nnone'
 	run -2 produce --reader-property key.separator=: <<<k:v
 	out_has "without parse.key=true"
 	[ -z "$(got "$T")" ]
