@@ -56,7 +56,7 @@ struct subject_transfer {
 };
 
 static int version_find(struct subject_transfer *t, struct link *link, const struct schema *schema,
-			struct transferred *out, struct err *err);
+			bool with_metadata, struct transferred *out, struct err *err);
 static int version_add(struct subject_transfer *t, struct link *link, const struct schema *schema,
 		       int version, struct transferred *out, struct err *err);
 static int link_advance(struct subject_transfer *t, struct link *link, int last_version,
@@ -255,7 +255,7 @@ static int reference_translate(struct subject_transfer *t, struct link *parent,
 		if (rc == 0)
 			rc = version_add(t, link, schema, version, &found, err);
 	} else if (!known) {
-		rc = version_find(t, link, schema, &found, err);
+		rc = version_find(t, link, schema, true, &found, err);
 	}
 	if (rc < 0)
 		return err_add(err, rc, "its reference %s version %d", name, version);
@@ -325,11 +325,13 @@ static int version_look_up(struct subject_transfer *t, const struct link *link, 
 
 /* Changes nothing. Soft-deleted versions count. */
 static int version_find(struct subject_transfer *t, struct link *link, const struct schema *schema,
-			struct transferred *out, struct err *err)
+			bool with_metadata, struct transferred *out, struct err *err)
 {
 	json_t *body;
 	int rc = version_body(t, link, schema, false, &body, err);
 
+	if (!with_metadata)
+		json_object_del(body, "metadata");
 	if (rc == 0)
 		rc = version_look_up(t, link, body, true, out, err);
 	json_decref(body);
@@ -506,7 +508,7 @@ static int link_find_newest(struct subject_transfer *t, struct link *link, struc
 		int rc = schemas_by_version(t->options.source, link->source, version, &schema, err);
 
 		if (rc == 0)
-			rc = version_find(t, link, schema, &found, err);
+			rc = version_find(t, link, schema, true, &found, err);
 		if (rc == 0)
 			link->newest_version = version;
 		else if (rc != E_NOT_FOUND && rc != E_INVALID)
@@ -720,12 +722,18 @@ static int origin_link(struct subject_transfer *t, const struct origin *origin,
 	return ignore_refusal(rc, err);
 }
 
+/* The target may have the schema without its metadata, as its producers register it. A key prefers
+ * that id, which is part of the bytes that choose its partition. */
 static int version_ensure(struct subject_transfer *t, struct link *link,
-			  const struct schema *schema, int version, struct transferred *out,
-			  struct err *err)
+			  const struct schema *schema, int version, bool is_key,
+			  struct transferred *out, struct err *err)
 {
-	int rc = version_find(t, link, schema, out, err);
+	int rc = version_find(t, link, schema, !is_key, out, err);
 
+	if (rc == E_NOT_FOUND && schema->metadata) {
+		*err = (struct err){0};
+		rc = version_find(t, link, schema, is_key, out, err);
+	}
 	if (rc != E_NOT_FOUND)
 		return rc;
 	*err = (struct err){0};
@@ -751,7 +759,8 @@ static int transfer_for_record(struct subject_transfer *t, struct subject_names 
 		rc = ignore_refusal(rc, err);
 	}
 	if (rc == 0)
-		rc = version_ensure(t, link, schema, origin.version, out, err);
+		rc = version_ensure(t, link, schema, origin.version,
+				    text_ends_with(names.source, "-key"), out, err);
 	return rc < 0 ? err_add(err, rc, "subject %s", link->target) : 0;
 }
 

@@ -208,6 +208,33 @@ copied() { on test consumer "$T-$1" --from-beginning -e -q | paste -sd ' '; }
 	[ "$(versions test "$T-other-value") $(level test "$T-other-value")" = "z BACKWARD" ]
 }
 
+@test "copy: a key keeps the id that the target has for its schema without metadata" {
+	local theirs
+
+	subjects
+	printf '00%08x02:00\n' "$(version prod "$T-key" k '.metadata.properties.owner = "billing"')" |
+		a producer "$T" -K: --key-format hex --value-format hex
+	theirs=$(version test "$T-to-key" k)
+	is_silent copy to
+	run -0 on test consumer "$T-to" --from-beginning -e -q --key-format hex -f '%k\n'
+	out "$(printf '00%08x02' "$theirs")"
+}
+
+@test "copy: a Protobuf import travels with an edited value, but not in a dry run" {
+	subjects
+	api prod POST /subjects/money.proto/versions "$(jq -n '{schemaType: "PROTOBUF",
+		schema: "syntax = \"proto3\"; message Money { int32 cents = 1; }"}')"
+	api prod POST "/subjects/$T-value/versions" "$(jq -n '{schemaType: "PROTOBUF",
+		schema: "syntax = \"proto3\"; import \"money.proto\";
+			message Order { Money total = 1; string email = 2; }",
+		references: [{name: "money.proto", subject: "money.proto", version: 1}]}')"
+	on prod producer "$T" --value-format protobuf-json <<<'{"total":{"cents":1},"email":"x@y"}'
+	is_silent copy to --jq 'del(.email)' --dry-run
+	[ "$(api test GET /subjects)" = '["people-value"]' ]
+	is_silent copy to --jq 'del(.email)'
+	[ "$(copied to)" = '{"total":{"cents":1}}' ]
+}
+
 @test "copy: soft-deleted versions and references get ids, and stay deleted" {
 	subjects
 	version prod address a
