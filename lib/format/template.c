@@ -136,6 +136,16 @@ bool template_is_binary(const struct template *t)
 	return template_has(t, 'R');
 }
 
+bool template_is_terminated(const struct template *t)
+{
+	if (t->parts[t->count - 1].len == 0)
+		return false;
+
+	const uint8_t last = t->bytes.data[t->bytes.len - 1];
+
+	return last == '\n' || last == '\0';
+}
+
 /* A null value is NULL, as kcat has it. */
 static void template_headers(const struct record *r, bool is_readable)
 {

@@ -19,6 +19,8 @@ bool template_has_key(const struct template *t);
 bool template_has_value(const struct template *t);
 /* Whether it has %R, and so frames the stored value for another program. */
 bool template_is_binary(const struct template *t);
+/* Whether it ends with a newline or NUL of its own. */
+bool template_is_terminated(const struct template *t);
 
 /* `key` and `value`: what %k and %s print, null for nothing to print. `is_readable`: %h is as
  * field_header_text() gives it. */
