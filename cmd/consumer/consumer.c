@@ -4,6 +4,7 @@
 #include "cmd/cli/records/keep_progress.h"
 #include "cmd/cli/records/notice.h"
 #include "cmd/consumer/consumer_int.h"
+#include "cmd/consumer/exec.h"
 #include "cmd/consumer/guarding.h"
 #include "cmd/consumer/report.h"
 #include "cmd/consumer/scan.h"
@@ -247,7 +248,9 @@ static int consumer_init_decoding(struct consuming *k, struct err *err)
 	f->ends_lines = args->policy->ends_lines;
 	f->decodes_null = args->policy->decodes_null && !args->confluent_format;
 	f->print_topic = args->topic_count != 1;
-	if (!is_explicit && !args->exec)
+	if (args->exec)
+		return exec_check_format(args, f->template, err);
+	if (!is_explicit)
 		consumer_check_format(args->formatter.format);
 	return 0;
 }

@@ -15,6 +15,7 @@
 #include "base/utf8.h"
 #include "base/warning.h"
 #include "client/consumer/retention.h"
+#include "format/template.h"
 #include "transfer/dead_letter.h"
 #include "wire/topic_name.h"
 
@@ -129,6 +130,20 @@ int exec_check(const struct run *run, struct consumer_args *args, struct err *er
 			       "return forever",
 			       args->dead_letter);
 	return opt_conflict(run, "dead-letter", "skip-message-on-error", err);
+}
+
+/* `while read` ignores an unterminated line and succeeds, so its record would be committed. */
+int exec_check_format(const struct consumer_args *args, const struct template *format,
+		      struct err *err)
+{
+	if (!format || template_is_terminated(format) || template_is_binary(format))
+		return 0;
+	/* The exact bytes of one value, which the end of the input delimits. */
+	if (args->batch_size == 0 && strcmp(args->formatter.format, "%s") == 0)
+		return 0;
+	return err_set(err, E_USAGE,
+		       "--exec needs a --format that ends with \\n or \\0, or the command could "
+		       "miss records that are then committed");
 }
 
 int exec_configure(struct client_config *config, const struct consumer_plan *plan, struct err *err)

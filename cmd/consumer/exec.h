@@ -13,6 +13,9 @@
 
 /* The rules between options. 0 or E_USAGE. */
 MUST_USE int exec_check(const struct run *run, struct consumer_args *args, struct err *err);
+/* The same for the parsed --format, which may be NULL. */
+MUST_USE int exec_check_format(const struct consumer_args *args, const struct template *format,
+			       struct err *err);
 MUST_USE int exec_configure(struct client_config *config, const struct consumer_plan *plan,
 			    struct err *err);
 /* The context of the options is the struct consuming. */

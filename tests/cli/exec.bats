@@ -161,9 +161,22 @@ END
 	err_has '$KAVKA_KEY is unset'
 }
 
+@test "exec: a format must end each record, or be the value alone" {
+	numbers 2
+	for format in '%k;%s' '%s;' '\n%s' '%s\\n' ''; do
+		run -2 each 'touch ran' --format "$format"
+		out_has 'ends with \n or \0'
+	done
+	run -2 each 'touch ran' --format %s --batch 2
+	[ ! -e ran ]
+	for format in '%s\n' '%s\r\n' $'%s\n' '%s\0' '%s\x00' '%R%s'; do
+		[ "$(each 'tr -dc 0-9' --no-commit --batch 2 --format "$format")" = 12 ]
+	done
+}
+
 @test "exec: a format or a jq result is the input, and a filter keeps the value" {
 	numbers 2
-	[ "$(each cat --no-commit --format '%o=%s;')" = "0=1;1=2;" ]
+	[ "$(each cat --no-commit --format '%o=%s\n' | xargs)" = "0=1 1=2" ]
 	[ "$(each 'jq .offset' --no-commit --json | xargs)" = "0 1" ]
 	[ "$(each xargs --no-commit --jq '. * 10, . * 100')" = $'10 100\n20 200' ]
 	[ "$(each 'cat; echo .' --no-commit --jq '. > 1')" = $'2\n.' ]
@@ -211,7 +224,7 @@ END
 	[ "$(letters --has-header kavka.errors.offset=1 --has-header "kavka.errors.group=$T")" = 2 ]
 	kav_b copy "$T.dead" --to-origin
 	kav_b wait --topic "$T" --records 4
-	[ "$(each cat --format '%p %k %s %h')" = "1 k 2 trace=7" ]
+	[ "$(each cat --format '%p %k %s %h\n')" = "1 k 2 trace=7" ]
 }
 
 @test "exec: a record that cannot be decoded stops the run, or becomes a dead letter" {
