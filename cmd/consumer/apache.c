@@ -21,6 +21,7 @@ static const struct consumer_policy apache_policy = {
 	.resets_to_latest = true,
 	.creates_topics = true,
 	.counts_unwritten_records = true,
+	.commits_to_closed_output = true,
 	.checks_like_apache = true,
 	.checks_configs_as_options = true,
 	.logs_like_java = true,

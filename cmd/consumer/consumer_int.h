@@ -169,7 +169,6 @@ struct consuming {
 	bool is_partial; /* Ctrl-C ended --tail or a query early */
 	bool is_incomplete; /* an open transaction hid records that the answer needs */
 	struct printed printed;
-	struct starts starts;
 	struct commit_guard guard;
 	bool is_filter_foreign; /* the group must not skip the records that it drops */
 	struct starts selected; /* where such a filter has selected its first records */
@@ -187,6 +186,7 @@ struct consuming {
 	bool was_there;   /* a broker gave us something */
 	bool is_away;     /* no broker answers; told */
 	struct writer writer;
+	bool has_lost_reader; /* of stdout, so nothing further is committed */
 	bool hinted;
 	bool has_record_failed; /* a record that could not be processed ended the run */
 	/* Manual assignment: the partition count of each of args->topics. NULL otherwise. */

@@ -53,11 +53,24 @@ static void consuming_waits(void *ctx)
 	writer_push(&k->writer);
 }
 
+/* Whether the reader of stdout has exited early. Nobody knows how much of the output it has
+ * processed, so nothing further is committed. */
+static bool consuming_has_lost_reader(struct consuming *k)
+{
+	/* As `head -1` does after --max-messages 1, and a whole pipeline on Ctrl-C. */
+	const bool may_exit = k->count >= k->count_max || signals_came();
+
+	if (print_failed() == -EPIPE ||
+	    (k->writer.is_gone && (!may_exit || writer_unread_bytes() > 0)))
+		k->has_lost_reader = !k->args->policy->commits_to_closed_output;
+	return k->has_lost_reader;
+}
+
 static int64_t consuming_undone(void *ctx, struct str topic, int32_t partition)
 {
 	struct consuming *k = ctx;
 
-	if (!guarding_may_commit(k, topic, partition))
+	if (consuming_has_lost_reader(k) || !guarding_may_commit(k, topic, partition))
 		return OFFSET_NONE;
 	return printed_undone(&k->printed, topic, partition);
 }
@@ -238,8 +251,6 @@ static int consuming_batch(struct consuming *k, const struct consumer_batch *b, 
 
 	if (!k->decoding.selector && !k->collector)
 		consuming_measure_batch(k, b);
-	if (k->plan.commits && b->count > 0)
-		starts_add(&k->starts, b->topic, b->partition, b->records[0].offset);
 	printed_begin(&k->printed, b->topic, b->partition);
 	while (rc >= 0 && consuming_wants_more(k)) {
 		const uint64_t count = k->count;
@@ -617,7 +628,11 @@ static int consuming_end(struct consuming *k, int rc, const struct err *err)
 	if (signals_came() && k->writer.is_async)
 		consuming_settle(k);
 	/* What was printed before the failure stands before its message. */
-	if (printed_flush(&k->printed, lost, k) == -EPIPE || k->writer.is_gone) {
+	const bool is_broken = printed_flush(&k->printed, lost, k) == -EPIPE;
+
+	if (k->plan.commits && k->count > 0 && !k->args->policy->commits_to_closed_output)
+		writer_await_reader(&k->writer);
+	if (consuming_has_lost_reader(k) || is_broken || k->writer.is_gone) {
 		consumer_report_output_closed(k);
 		print_forget();
 	}
@@ -630,8 +645,6 @@ static int consuming_end(struct consuming *k, int rc, const struct err *err)
 	guarding_advise(k);
 	k->is_ending = true;
 	close_rc = consumer_close(k->consumer, &close_err);
-	if (close_rc == 0 && !k->refusal)
-		explain_unread(k);
 	keep_progress_report(k->run, &k->retention, code != EXIT_OK || close_rc < 0);
 	code = consumer_report_summary(k, rc, err, close_rc < 0 ? &close_err : NULL, code);
 	if (k->args->systest_events)
@@ -715,7 +728,6 @@ int consuming_run(struct consuming *k)
 	exec_close(k->exec);
 	standby_free(k->standby);
 	printed_fini(&k->printed);
-	starts_fini(&k->starts);
 	starts_fini(&k->selected);
 	return code;
 }

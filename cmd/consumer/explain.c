@@ -1,14 +1,6 @@
 #include "cmd/consumer/explain.h"
 
-#include "base/warning.h"
-#include "cmd/cli/terminal/interactive.h"
-
-#include "output/print.h"
-
 #include <inttypes.h>
-#include <unistd.h>
-
-#define UNREAD_REMEDY "--exec commits a record only once it is processed"
 
 /* Whether the group's offsets have made the run skip records. */
 static bool explain_has_resumed(const struct consuming *k)
@@ -57,32 +49,4 @@ void explain_empty(const struct consuming *k)
 			    "--offset -%" PRId64 " counts offsets, and these hold only transaction "
 			    "markers or gaps; --tail %" PRId64 " counts records",
 			    args->from.value, args->from.value);
-}
-
-void explain_unread(const struct consuming *k)
-{
-	if (!k->args->policy->explains_output || !k->plan.group || !k->plan.commits || k->exec ||
-	    k->count == 0)
-		return;
-
-	int unread_bytes = writer_await_reader();
-
-	if (unread_bytes < 0)
-		return;
-	if (!writer_reader_is_gone()) {
-		/* A slow reader is ordinary, so this is only for somebody who tries a loop out. */
-		if (unread_bytes > 0 && interactive_stderr())
-			output_note(k->run,
-				    "committed records that are still in the pipe; " UNREAD_REMEDY);
-		return;
-	}
-	/* The reader has taken the only record, or was idle when Ctrl-C reached it too. */
-	if (unread_bytes == 0 && (k->count == 1 || signals_came()))
-		return;
-	warning(WARN_EVENT,
-		"the reader of the output exited early, and may have missed some of the "
-		"%" PRIu64 " record%s committed for group '%s' (" UNREAD_REMEDY
-		"); reading began at %s",
-		k->count, k->count == 1 ? "" : "s", k->plan.group,
-		starts_text(&k->starts, &k->run->arena));
 }

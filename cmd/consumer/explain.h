@@ -6,7 +6,5 @@
 
 /* Why nothing was printed, if that is so and an option is the cause. Needs the assignment. */
 void explain_empty(const struct consuming *k);
-/* After the last commit: records that the reader of stdout may never process. */
-void explain_unread(const struct consuming *k);
 
 #endif

@@ -40,6 +40,8 @@ struct consumer_policy {
 	bool timeout_requires_catch_up;
 	/* The final count includes the records that stdout did not accept. */
 	bool counts_unwritten_records;
+	/* What was written to a pipe is committed although its reader has exited early. */
+	bool commits_to_closed_output;
 	/* Shows the progress line and the assigned partitions on a terminal. */
 	bool shows_progress;
 	/* Checks options as apache.h does, and has no PARTITION@OFFSET. */

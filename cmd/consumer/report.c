@@ -58,6 +58,11 @@ void consumer_report_output_closed(const struct consuming *k)
 {
 	if (k->args->policy->logs_like_java)
 		print_error("Unable to write to standard out, closing consumer.\n");
+	else if (k->has_lost_reader && k->plan.group && k->plan.commits)
+		output_note(k->run,
+			    "the output was closed, so group '%s' commits nothing further; use "
+			    "--max-messages to take some records, or --exec to process each",
+			    k->plan.group);
 }
 
 int consumer_report_result(const struct consuming *k, int rc, const struct err *err)

@@ -49,20 +49,33 @@ bool writer_reader_is_gone(void)
 	return stdout_closes_within(0);
 }
 
-int writer_await_reader(void)
+static bool stdout_is_pipe(void)
 {
-	int unread_bytes = 0;
 	struct stat st;
 
-	if (fstat(STDOUT_FILENO, &st) < 0 || !S_ISFIFO(st.st_mode))
-		return -1;
-	for (int waited_ms = 0; waited_ms < READER_PATIENCE_MS; waited_ms += READER_POLL_MS) {
-		bool is_gone = stdout_closes_within(READER_POLL_MS);
+	return fstat(STDOUT_FILENO, &st) == 0 && S_ISFIFO(st.st_mode);
+}
 
-		if (ioctl(STDOUT_FILENO, FIONREAD, &unread_bytes) < 0 || is_gone || !unread_bytes)
+int writer_unread_bytes(void)
+{
+	int unread_bytes = 0;
+
+	return stdout_is_pipe() && ioctl(STDOUT_FILENO, FIONREAD, &unread_bytes) == 0 ? unread_bytes
+										      : 0;
+}
+
+void writer_await_reader(struct writer *w)
+{
+	if (!w->is_async || !stdout_is_pipe())
+		return;
+	for (int waited_ms = 0; waited_ms < READER_PATIENCE_MS; waited_ms += READER_POLL_MS) {
+		/* First, so that a reader that has just taken the rest has time to exit. */
+		const bool is_drained = writer_unread_bytes() == 0;
+
+		w->is_gone = stdout_closes_within(READER_POLL_MS);
+		if (w->is_gone || is_drained)
 			break;
 	}
-	return unread_bytes;
 }
 
 /* UV_DISCONNECT is also reported for a socket whose peer only stopped sending and still reads, as

@@ -31,8 +31,10 @@ MUST_USE int writer_wait(struct writer *w, size_t held_max, struct err *err);
 
 /* Whether stdout is a pipe, socket or terminal that nobody reads any more. */
 bool writer_reader_is_gone(void);
-/* Gives the reader of a pipe a moment to take the rest, and to exit if it is going to. Returns the
- * bytes left unread, which only Linux reports, or -1 if stdout is no pipe. */
-int writer_await_reader(void);
+/* The bytes that the reader of a pipe has not taken, which only Linux reports; else 0. */
+int writer_unread_bytes(void);
+/* Gives the reader of a pipe a moment to take the rest, and to exit if it is going to, which sets
+ * `is_gone`. */
+void writer_await_reader(struct writer *w);
 
 #endif

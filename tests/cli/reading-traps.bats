@@ -68,14 +68,16 @@ abort_then_commit()
 	out paid
 }
 
-@test "a reader that exits early is reported if the group has committed its records" {
+@test "a reader that exits early leaves the group's offsets, also if the pipe took all records" {
 	seq 100 | kav_b producer "$T"
-	kav_b consumer "$T" -G "$T" --from-beginning -q 2>errors | head -n 1
-	grep "warning: .* 100 records committed for group '$T' (--exec.* $T-0@0" errors
-	kav_b consumer "$T" --from-beginning -q 2>errors | head -n 1
-	kav_b consumer "$T" -G "$T-all" --from-beginning -e -q 2>>errors | wc -l
-	kav_b consumer "$T" -G "$T-one" --from-beginning -n 1 -q 2>>errors | head -n 1
-	[ ! -s errors ]
+	kav_b consumer "$T" -G "$T" --from-beginning \
+		--command-property auto.commit.interval.ms=600000 2>errors | head -n 1
+	grep "the output was closed, so group '$T' commits nothing further" errors
+	kav_b consumer "$T" --from-beginning 2>errors | head -n 1
+	[ "$(kav_b consumer "$T" -G "$T" -n 1 --from-beginning 2>>errors | head -n 1)" = 1 ]
+	[ "$(kav_b consumer "$T" -G "$T" -e 2>>errors | wc -l)" = 99 ]
+	[ -z "$(kav_b consumer "$T" -G "$T" -e 2>>errors)" ]
+	run -1 grep -v '^Processed a total' errors
 }
 
 @test "an empty result is explained if an option is its cause" {

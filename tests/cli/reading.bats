@@ -223,18 +223,20 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	err_has "'xml' is not one of text, table, json, csv, hex, base64, hexdump, none"
 }
 
-@test "reading: what left through a closed pipe is committed, and nothing more" {
+@test "reading: nothing is committed once the output is closed" {
+	local no_timer=(--command-property auto.commit.interval.ms=600000)
+
 	new_topic 1
 	seq 1 100000 | put "$T"
-	read_topic -G "$T" --from-beginning 2>errors | (head -n 1 >printed)
-	[ "$(cat printed)" = 1 ]
-	grep -q "warning: the reader of the output exited early" errors
-	first=$(committed "$T")
-	# At least the line that was read, at most what a pipe and its reader hold.
-	[ "$first" -ge 1 ]
-	[ "$first" -lt 60000 ]
-	[ "$(read_topic -G "$T" -c 1)" = $((first + 1)) ]
-	"$KAVKA_BIN" groups -b "$BROKER" --describe --group "$T" --state | grep -q Empty
+	[ "$(read_topic -G "$T" --from-beginning "${no_timer[@]}" | head -n 1)" = 1 ]
+	"$KAVKA_BIN" groups -b "$BROKER" --describe --group "$T" --state | grep -q 'Empty\|Dead'
+	[ "$(read_topic -G "$T" --from-beginning -c 1 | head -n 1)" = 1 ]
+	[ "$(read_topic -G "$T" "${no_timer[@]}" | head -n 1)" = 2 ]
+	[ "$(read_topic -G "$T" -c 3 | head -n 3 | xargs)" = "2 3 4" ]
+	[ "$(committed "$T")" -eq 4 ]
+	# Apache's tool commits what it has written.
+	consumer --topic "$T" --group "$T" | head -n 1
+	[ "$(committed "$T")" -gt 4 ]
 }
 
 @test "reading: a full disk is told, what was written whole is committed" {

@@ -145,7 +145,7 @@ class Case:
         self.signal()
         reader.shutdown(socket.SHUT_RD)
         self.take(reader.fileno())
-        self.check(is_whole=False)
+        self.check(is_whole=False, is_closed=True)
 
     def failing(self):
         with Path("output").open("wb") as file:
@@ -211,9 +211,9 @@ class Case:
             return int(kavka(self.command, self.topic, "-G", self.group, "-qc1").split()[0])
         group = json.loads(kavka("groups", "describe", self.group, "--json"))
         assert group["state"] == "Empty", "the consumer has not left its group"
-        return group["offsets"][0]["currentOffset"]
+        return sum(row["currentOffset"] for row in group["offsets"])
 
-    def check(self, is_whole):
+    def check(self, is_whole, is_closed=False):
         errors = self.process.communicate(timeout=DEADLINE_S)[1].decode()
         status, count = self.process.returncode, self.output.count(b"\n")
         print(f"signals {self.signals}, status {status}, {count} records, stderr {errors!r}")
@@ -225,7 +225,10 @@ class Case:
         if self.command == "cat":
             return
         assert f"Processed a total of {count} messages" in errors
-        assert self.next_offset() == count
+        if is_closed and self.command == "consumer":
+            assert self.next_offset() <= count
+        else:
+            assert self.next_offset() == count
 
 
 def main(command, topic):
