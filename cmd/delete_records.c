@@ -237,11 +237,11 @@ static int before_parse(const struct run *run, const char *text, struct place *o
 	}
 	/* Minutes would delete far more than months, or than a million offsets. */
 	if (len > 0 && (text[len - 1] == 'M' || (text[len - 1] == 'm' && !strchr(text, '-'))))
-		return err_set(err, *text == '-' ? E_USAGE : E_INVALID,
+		return err_set(err, E_USAGE,
 			       "--before %s is ambiguous: write min for minutes or d for days",
 			       text);
 
-	int rc = place_opt_parse(run, "before", text, PLACE_OPT_INVALID, out, err);
+	int rc = place_opt_parse(run, "before", text, 0, out, err);
 
 	return rc < 0 ? rc : before_check_zone(text, *out, err);
 }

@@ -169,7 +169,7 @@ static int parse_time(const struct run *run, const char *text, int64_t *time, st
 	if (end != text && *end == '\0' && errno == 0 && (run->is_apache || *time < 0))
 		return 0;
 	if (!run->is_apache && strpbrk(text, "0123456789")) {
-		int rc = place_opt_parse_time(run, "time", text, PLACE_OPT_INVALID, time, err);
+		int rc = place_opt_parse_time(run, "time", text, time, err);
 
 		/* A date before 1970 must not become one of the special values. */
 		*time = MAX(*time, 0);

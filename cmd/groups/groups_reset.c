@@ -326,18 +326,16 @@ static int reset_shift(struct groups *g, const struct group_view *group, struct 
 static int reset_parse_time(const struct groups *g, int64_t *time, struct err *err)
 {
 	int64_t back = 0;
-	int rc;
 
 	if (g->policy.has_java_times)
 		return groups_apache_parse_time(g->args, time, err);
 	if (g->args->to_datetime)
-		return place_opt_parse_time(g->run, "to-datetime", g->args->to_datetime,
-					    PLACE_OPT_INVALID, time, err);
-	if (duration_require_unit(g->args->by_duration, err) < 0)
+		return place_opt_parse_time(g->run, "to-datetime", g->args->to_datetime, time, err);
+	if (duration_require_unit(g->args->by_duration, err) < 0 ||
+	    duration_parse(g->args->by_duration, &back, err) < 0)
 		return err_add(err, E_USAGE, "--by-duration");
-	rc = duration_parse(g->args->by_duration, &back, err);
 	*time = clock_wall_ms() - back;
-	return rc;
+	return 0;
 }
 
 static int reset_to_time(struct groups *g, int64_t time, struct position *items, size_t count,

@@ -100,7 +100,7 @@ int record_maker_init(struct record_maker *m, struct run *run, const struct prod
 	if (rc == 0 && args->key_field)
 		rc = key_field_new(&m->key_field, args->key_field, err);
 	if (rc == 0)
-		rc = place_opt_parse_time(run, "timestamp", args->timestamp, 0, &m->timestamp, err);
+		rc = place_opt_parse_time(run, "timestamp", args->timestamp, &m->timestamp, err);
 	if (rc == 0 && args->timestamp && m->timestamp < 0)
 		rc = err_set(err, E_USAGE, "--timestamp: '%s' is before 1970", args->timestamp);
 	for (unsigned i = 0; rc == 0 && i < args->headers.count; i++)

@@ -109,7 +109,7 @@ rule_months()
 	given 6M
 	# A deletion cannot be undone, so it refuses instead of warning.
 	if [ "${words[-1]}" = --before ]; then
-		expect 1
+		expect 2
 		err_has "6M is ambiguous"
 	else
 		expect 0
@@ -120,7 +120,7 @@ rule_months()
 rule_invalid_date()
 {
 	given 2026-11-31
-	[ "$status" -ne 0 ]
+	expect 2
 	err_has "${words[-1]}: invalid time '2026-11-31'"
 }
 

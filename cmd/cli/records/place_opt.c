@@ -10,11 +10,6 @@ static enum time_syntax place_opt_syntax(const struct run *run)
 	return run->is_apache ? TIME_SYNTAX_DATA : TIME_SYNTAX_TYPED;
 }
 
-static int place_opt_finish(const char *option, unsigned flags, int rc, struct err *err)
-{
-	return rc < 0 ? err_add(err, flags & PLACE_OPT_INVALID ? rc : E_USAGE, "--%s", option) : 0;
-}
-
 int place_opt_parse(const struct run *run, const char *option, const char *text, unsigned flags,
 		    struct place *out, struct err *err)
 {
@@ -31,18 +26,18 @@ int place_opt_parse(const struct run *run, const char *option, const char *text,
 			     "invalid offset '%s': expected an offset, end, or a time such as 1h "
 			     "or 2026-08-01",
 			     text);
-	return place_opt_finish(option, flags, rc, err);
+	return rc < 0 ? err_add(err, E_USAGE, "--%s", option) : 0;
 }
 
 int place_opt_parse_time(const struct run *run, const char *option, const char *text,
-			 unsigned flags, int64_t *time_ms, struct err *err)
+			 int64_t *time_ms, struct err *err)
 {
 	if (!text)
 		return 0;
 
 	int rc = place_parse_time(text, place_opt_syntax(run), clock_wall_ms(), time_ms, err);
 
-	return place_opt_finish(option, flags, rc, err);
+	return rc < 0 ? err_add(err, E_USAGE, "--%s", option) : 0;
 }
 
 bool address_parse(const char *text, struct address *out)

@@ -8,9 +8,8 @@
 #include "range/place.h"
 
 enum place_opt_flag {
-	PLACE_OPT_TIME = 1,    /* only times, so a bare number is one too */
-	PLACE_OPT_ANY = 2,     /* also PLACE_STORED and PLACE_STOP_TIME */
-	PLACE_OPT_INVALID = 4, /* fail with E_INVALID, for a released exit status */
+	PLACE_OPT_TIME = 1, /* only times, so a bare number is one too */
+	PLACE_OPT_ANY = 2,  /* also PLACE_STORED and PLACE_STOP_TIME */
 };
 
 /* Parses the value of --`option`. A NULL `text` leaves *out unchanged. 0 or E_USAGE. */
@@ -18,7 +17,7 @@ MUST_USE int place_opt_parse(const struct run *run, const char *option, const ch
 			     unsigned flags, struct place *out, struct err *err);
 /* The same for a timestamp, which is negative before 1970. */
 MUST_USE int place_opt_parse_time(const struct run *run, const char *option, const char *text,
-				  unsigned flags, int64_t *time_ms, struct err *err);
+				  int64_t *time_ms, struct err *err);
 
 /* PARTITION@OFFSET, as the console shows it. */
 struct address {

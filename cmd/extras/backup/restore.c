@@ -698,7 +698,7 @@ static int restore_parse_until(struct restore *r, struct err *err)
 	r->until_ms = INT64_MAX;
 	if (!text)
 		return 0;
-	if (place_opt_parse_time(r->job.run, "until", text, 0, &r->until_ms, err) < 0)
+	if (place_opt_parse_time(r->job.run, "until", text, &r->until_ms, err) < 0)
 		return E_USAGE;
 	output_note(r->job.run, "selecting the records before %s",
 		    job_time_text(&r->job, r->until_ms));
