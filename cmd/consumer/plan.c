@@ -169,8 +169,7 @@ int consumer_plan_init(struct consumer_plan *plan, struct run *run,
 	plan->assigns = plan_assigns(plan, args);
 	plan->commits = plan_commits(plan, args, config);
 	plan->needs_all = args->policy->reads_committed && plan->ends && !args->follows &&
-			  !(plan->group && plan->commits) &&
-			  (args->is_latest || plan_has_filter(run));
+			  !(plan->group && plan->commits);
 
 	if (plan->from.kind == PLACE_STORED && !plan->group)
 		return err_set(err, E_USAGE, "--offset stored needs a --group");

@@ -18,7 +18,7 @@ struct consumer_plan {
 	bool ends;          /* that, or at an offset or a past time */
 	const char *reset;  /* auto.offset.reset; NULL: unset, see client/consumer/consumer.h */
 	const char *isolation_level;
-	bool needs_all; /* --latest or a search, whose answer a missing record makes wrong */
+	bool needs_all; /* it ends, and no later run of a group gets what it misses */
 	struct time_window times;
 	const char *group; /* NULL: none, or a generated one */
 	/* The group, or share group, if the run would act on it but only a config names it. */

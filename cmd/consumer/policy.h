@@ -23,7 +23,7 @@ struct consumer_policy {
 	bool resets_to_latest;
 	/* A read that ends starts at the beginning by default. Otherwise only a search does. */
 	bool reads_existing;
-	/* isolation.level defaults to read_committed, and a search that an open transaction cuts
+	/* isolation.level defaults to read_committed, and a read that an open transaction cuts
 	 * short is partial. Otherwise only --latest and --exec have that default. */
 	bool reads_committed;
 	/* A run that commits nothing tests each timestamp. Otherwise only --exact-times does. */

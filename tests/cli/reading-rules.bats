@@ -174,14 +174,16 @@ ALL="consumer search latest group count analyze cat wait"
 	write 1
 	leave_open a 2 2
 	commit b 4 3
-	cell "search latest count" 1 7 "$named"
-	cell "consumer group analyze wait" 1 0 "$named"
+	cell "consumer search latest count" 1 7 "$named"
+	cell consumer 1 7 "$named" --tail 5
+	cell group 1 7 "$named" --no-commit
+	cell "group analyze wait" 1 0 "$named"
 	run -6 k wait --topic "$T" --records 2 --timeout 3s
 	# shellcheck disable=SC2053  # a pattern
 	[[ $output == $named || $output == *"the end was not reached"* ]]
 	cell cat "1 3" 0 "*open transaction at offset 1*"
-	cell "search count" 1 0 "" --until 2
-	cell "search count" 1 0 "" --until "@$(ms 3)"
+	cell "consumer search count" 1 0 "" --until 2
+	cell "consumer search count" 1 0 "" --until "@$(ms 3)"
 	cell peek 1 0 "*"
 	console_cell 1
 	sees_like "*open transaction at offset 1*which hides*"
@@ -195,11 +197,11 @@ ALL="consumer search latest group count analyze cat wait"
 	[ "$(xargs <printed)" = "1 3 4" ]
 }
 
-@test "rules: a search waits for a transaction that ends soon" {
+@test "rules: a read that ends waits for a transaction that ends soon" {
 	begin a 1 1
 	write 2
 	# The pause ends before the wait can have run out, however slowly the search starts.
-	"$KAVKA_BIN" consumer "$T" -b "$BROKER" --exit --grep . --verbose >printed 2>told \
+	"$KAVKA_BIN" consumer "$T" -b "$BROKER" --exit --verbose >printed 2>told \
 		3>&- {input}>&- &
 	wait_for 60 grep -q start: told
 	sleep 0.3

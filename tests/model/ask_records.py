@@ -41,12 +41,11 @@ def consumer_range(q):
     records = selection.select([r for p in partitions
                                 for r in p.select(start, until, read_committed)])
     is_hiding = read_committed and any(p.hidden(start, until) for p in partitions)
-    is_partial = is_hiding and bool(selection.options)
     if q.rng.random() < 0.25:
-        rows = consume(q, *options, "--sort=time", is_partial=is_partial)
+        rows = consume(q, *options, "--sort=time", is_partial=is_hiding)
         expect_printed(rows, model.by_time(records), is_decoded=True)
     else:
-        rows = in_partition_order(consume(q, *options, is_partial=is_partial))
+        rows = in_partition_order(consume(q, *options, is_partial=is_hiding))
         expect_printed(rows, records, is_decoded=True)
     expect_warning(q, is_hiding)
 
@@ -54,8 +53,7 @@ def consumer_range(q):
 def consumer_search(q):
     """With --exit and no start, the whole topic is read."""
     selection = random_filter(q.rng, q.topic.encoding)
-    rows = consume(q, "--exit", *selection.options,
-                   is_partial=hides_records(q) and bool(selection.options))
+    rows = consume(q, "--exit", *selection.options, is_partial=hides_records(q))
     expect_printed(in_partition_order(rows), selection.select(q.topic.read(read_committed=True)),
                    is_decoded=True)
 
@@ -66,8 +64,7 @@ def consumer_tail(q):
     selection = random_filter(q.rng, q.topic.encoding)
     records = selection.select(q.topic.read(read_committed=read_committed))
     rows = consume(q, "--tail", count, *q.rng.choice([[], ["--exit"]]), *isolation,
-                   *selection.options,
-                   is_partial=read_committed and hides_records(q) and bool(selection.options))
+                   *selection.options, is_partial=read_committed and hides_records(q))
     seen = {(row["partition"], row["offset"]) for row in rows}
     expect_printed(rows, model.tail(records, count, seen), is_decoded=True)
 
@@ -140,7 +137,9 @@ def exact_times(q):
     records = model.within_times(q.topic.read(read_committed=True), start, until)
     bounds = [f"--since={start}", f"--until=@{until}", "--exact-times"]
     options = [*bounds, "--isolation-level=read_committed"]
-    expect_printed(in_partition_order(consume(q, *options, "--exit")), records, is_decoded=True)
+    is_hiding = hides_records(q, model.Position("@", start), model.Position("@", until))
+    rows = consume(q, *options, "--exit", is_partial=is_hiding)
+    expect_printed(in_partition_order(rows), records, is_decoded=True)
     directories = [q.system.partition_directory(q.topic, p) for p in q.topic.partitions]
     stored = [r for r in q.topic.read() if r.outcome is model.Outcome.COMMITTED]
     expect_printed(q.json("cat", *directories, *options), model.within_times(stored, start, until),
@@ -225,7 +224,8 @@ def offsets(q):
 def web_records(q):
     start, until, _ = q.range()
     rows = q.web_run("consumer", {"topic": q.topic.name, "offset": str(start), "until": str(until),
-                                  "exit": True})
+                                  "exit": True},
+                     status=EXIT_PARTIAL if hides_records(q, start, until) else 0)
     expect_printed(in_partition_order(rows), q.topic.select(start, until, read_committed=True),
                    is_decoded=False)
 

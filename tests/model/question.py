@@ -108,12 +108,12 @@ class Question:
             url = self.system.serve(server, "web")
             yield url, server.process.stdout.readline().split("token=")[1].strip()
 
-    def web_run(self, command, options):
+    def web_run(self, command, options, status=0):
         body = {"command": command, "options": options}
         with self.web() as (url, token):
             self.transcript.append(f"POST /api/run {json.dumps(body)}")
             answer = request("POST", f"{url}/api/run?token={token}", body).json()
-        expect(f"exit status ({answer.get('error')})", answer.get("exit"), 0)
+        expect(f"exit status ({answer.get('error')})", answer.get("exit"), status)
         return answer["output"]
 
 
