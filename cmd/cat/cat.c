@@ -401,7 +401,6 @@ static int cat_init_decoding(struct cat *c, struct err *err)
 static int cat_check(struct cat *c, struct err *err)
 {
 	const char *level = c->args->isolation_level;
-	int rc;
 
 	if (c->run->word_count == 0 && !c->args->broker_config)
 		return err_set(err, E_USAGE,
@@ -418,14 +417,14 @@ static int cat_check(struct cat *c, struct err *err)
 	    place_opt_parse(c->run, "offset", c->args->offset, 0, &c->from, err) < 0 ||
 	    place_opt_parse(c->run, "until", c->args->until, 0, &c->until, err) < 0)
 		return E_USAGE;
-	rc = time_window_init(&c->times, c->from, c->until,
-			      c->args->exact_times ? TIMES_EXACT : TIMES_TESTED, err);
+	c->times = time_window_of(c->from, c->until,
+				  c->args->exact_times ? TIMES_EXACT : TIMES_TESTED);
 
 	const char *empty = place_explain_empty(c->from, c->until, clock_wall_ms());
 
-	if (rc == 0 && empty)
+	if (empty)
 		output_note(c->run, "%s", empty);
-	return rc;
+	return 0;
 }
 
 static int cat_all(struct cat *c)
@@ -463,7 +462,6 @@ static int cat_all(struct cat *c)
 		code = help_failure(c->run, &err);
 	cat_flush();
 	decoding_report(&c->decoding);
-	walk_report_unexamined(c->unexamined_count);
 	if (code == EXIT_OK && c->problem < 0)
 		code = c->printed_count > 0 ? EXIT_PARTIAL : EXIT_FAILED;
 	return code;

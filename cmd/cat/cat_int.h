@@ -67,7 +67,6 @@ struct cat {
 	bool is_committed;  /* read_committed */
 	int64_t left_count; /* records still to be printed, < 0: no bound */
 	uint64_t printed_count;
-	int64_t unexamined_count; /* offsets; see time_window_spares() */
 	int problem; /* the last error of a part that was left out */
 };
 
@@ -117,7 +116,6 @@ struct cat_read {
 	int64_t segment_end;   /* the offset from which the current segment does not count */
 	bool seeks_time;       /* no record has reached the time of --offset yet */
 	int32_t streak_count;  /* for time_window_is_passed() */
-	bool has_passed_time;  /* of --until, so the rest was not examined */
 	bool is_done;
 };
 

@@ -212,7 +212,7 @@ static int64_t look_for_end(struct cat_read *r)
 {
 	const struct cat *c = r->c;
 
-	if (!place_needs_end(c->from) && !place_needs_end(c->until) && !c->times.has_end)
+	if (!place_needs_end(c->from) && !place_needs_end(c->until))
 		return INT64_MAX;
 	if (r->path_count == 0)
 		return 0;
@@ -294,11 +294,9 @@ static int read_record(struct cat_read *r, const struct batch *b, const struct r
 		r->is_done = true;
 		return 0;
 	}
-	if (time_window_spares(&c->times, r->end - record->offset + r->streak_count) &&
-	    time_window_is_passed(&c->times, &r->streak_count, record->timestamp)) {
-		c->unexamined_count += r->end - (record->offset + 1);
-		r->is_done = r->has_passed_time = true;
-	}
+	if (time_window_is_passed(&c->times, &r->streak_count, record->timestamp,
+				  view.is_log_append_time))
+		r->is_done = true;
 	if (!time_window_contains(&c->times, record->timestamp))
 		return 0;
 	count = decoding_select(&c->decoding, &view, &results, err);

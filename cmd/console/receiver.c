@@ -61,13 +61,12 @@ static void receiver_walk_init(struct console *c, struct walk *w, struct place f
 				       .consumer = c->receiver.consumer,
 				       .from = from,
 				       .until = until,
+				       .times = time_window_of(from, until, TIMES_EXACT),
 				       .read_committed = receiver_reads_committed(&c->receiver),
 				       .stops_at_end = until.kind != PLACE_NONE,
 				       .note = receiver_note,
 				       .ctx = c};
 
-	/* Only TIMES_EXACT can fail. */
-	(void)!time_window_init(&options.times, from, until, TIMES_TESTED, NULL);
 	walk_init(w, &options);
 }
 

@@ -125,24 +125,25 @@ static bool plan_commits(const struct consumer_plan *plan, const struct consumer
 	       (!plan->assigns && client_config_is_set(config, CC_ENABLE_AUTO_COMMIT));
 }
 
-static int plan_times(struct consumer_plan *plan, const struct consumer_args *args, struct err *err)
+static int plan_times(struct consumer_plan *plan, const struct run *run,
+		      const struct consumer_args *args, struct err *err)
 {
 	const bool saves_progress = plan->group && plan->commits;
+	const bool is_exact_given = args->exact_times && opt_given(run, "exact-times");
 	enum time_rule rule = TIMES_AS_POSITIONS;
 	struct place until = plan->until;
 
 	if (until.kind != PLACE_TIME && plan->stop_ms >= 0)
 		until = (struct place){.kind = PLACE_TIME, .value = plan->stop_ms};
-	if (args->exact_times && until.kind == PLACE_TIME && saves_progress)
+	if (is_exact_given && until.kind == PLACE_TIME && saves_progress)
 		return err_set(err, E_USAGE,
 			       "--exact-times reads beyond the end time, so group '%s' would skip "
 			       "the later records; add --no-commit",
 			       plan->group);
-	if (args->exact_times)
-		rule = TIMES_EXACT;
-	else if (args->policy->tests_times && !saves_progress)
-		rule = TIMES_TESTED;
-	return time_window_init(&plan->times, plan->from, until, rule, err);
+	if (is_exact_given || (args->policy->tests_times && !saves_progress))
+		rule = args->exact_times ? TIMES_EXACT : TIMES_TESTED;
+	plan->times = time_window_of(plan->from, until, rule);
+	return 0;
 }
 
 int consumer_plan_init(struct consumer_plan *plan, struct run *run,
@@ -177,7 +178,7 @@ int consumer_plan_init(struct consumer_plan *plan, struct run *run,
 		return err_set(err, E_INVALID,
 			       "Can't simultaneously specify --from-beginning and "
 			       "'auto.offset.reset=latest', please remove one option");
-	return plan_times(plan, args, err);
+	return plan_times(plan, run, args, err);
 }
 
 bool consumer_plan_reads_committed(const struct consumer_plan *plan)

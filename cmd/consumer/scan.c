@@ -99,6 +99,7 @@ void scan_progress_update(struct consuming *k)
 	}
 	/* --tail does not know how far back it will read. */
 	k->progress.total = k->args->is_tail ? 0 : k->walk.read_count + remaining;
+	walk_label_progress(&k->walk, &k->progress);
 	progress_at(&k->progress, k->walk.read_count);
 }
 

@@ -116,7 +116,10 @@ static const struct opt copy_opts[] = {
 	 .help = "Start at this time, such as 1h or 2026-08-01; short for --offset @TIME."},
 	{"until", OPT_STRING, AT(until), .arg = "offset", .complete = COMPLETE_WORDS,
 	 .words = "end", .help = "The stop position; defaults to the current end offsets."},
-	OPTS_EXACT_TIMES(0),
+	{"exact-times", OPT_FLAG, AT(exact_times),
+	 .summary = "Test the timestamps to the log's end",
+	 .help = "Compare each record's timestamp with the start and end times, and read to the "
+		 "end of the log, however long it is."},
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "count", .brief = 'c', .value = "-1",
 	 .min = -1, .max = INT64_MAX, .help = "Stop after this many records."},
 	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'G', .old = "g",
@@ -227,7 +230,8 @@ static int copy_places(const struct copy_args *args, struct copy_options *o, str
 
 	if (args->exact_times)
 		rule = TIMES_EXACT;
-	return time_window_init(&o->times, o->offset, o->until, rule, err);
+	o->times = time_window_of(o->offset, o->until, rule);
+	return 0;
 }
 
 /* Stored with the offsets, so it must not change between releases. */

@@ -70,8 +70,9 @@ int topics_analyze_check(struct topics *t, struct err *err)
 	    place_opt_parse(t->run, "offset", args->offset, 0, &t->from, err) < 0 ||
 	    place_opt_parse(t->run, "until", args->until, 0, &t->until, err) < 0)
 		return E_USAGE;
-	return time_window_init(&t->times, t->from, t->until,
-				args->exact_times ? TIMES_EXACT : TIMES_TESTED, err);
+	t->times =
+		time_window_of(t->from, t->until, args->exact_times ? TIMES_EXACT : TIMES_TESTED);
+	return 0;
 }
 
 /* Fills in the partitions and their leaders. */
@@ -336,6 +337,7 @@ static int scan_read(struct scan *s, struct err *err)
 			return E_NOT_FOUND;
 		if (rc > 0)
 			scan_take(s, &batch);
+		walk_label_progress(&s->walk, &s->progress);
 		progress_at(&s->progress, s->done_count);
 		if (rc > 0 || consumer_is_receiving(s->consumer)) {
 			active_ms = clock_mono_ms();
@@ -363,6 +365,7 @@ static int scan_run(struct scan *s, struct err *err)
 
 	if (rc < 0)
 		return rc;
+	s->walk.options.consumer = s->consumer;
 	progress_start(&s->progress, s->analysis->is_count_only ? "counting" : "analyzing",
 		       "offsets", 0);
 	rc = scan_read(s, &why);

@@ -62,12 +62,8 @@ int wait_records_init(struct wait_records *r, struct run *run, const struct clus
 	}
 	if (place_opt_parse(run, "since", r->since, PLACE_OPT_TIME, &r->from, err) < 0)
 		return E_USAGE;
-
-	int rc = time_window_init(&r->times, r->from, (struct place){0}, TIMES_TESTED, err);
-
-	if (rc == 0)
-		rc = decoding_init(&r->decoding, &options, err);
-	return rc;
+	r->times = time_window_of(r->from, (struct place){0}, TIMES_EXACT);
+	return decoding_init(&r->decoding, &options, err);
 }
 
 void wait_records_fini(struct wait_records *r)

@@ -113,7 +113,6 @@ static void part_set_end(const struct range *r, const struct client *client,
 	part->end_offset = part->tail_offset = end_offset == BOUNDS_NO_END ? -1 : end_offset;
 	part->had_end = end_offset <= b->log_end_offset;
 	part->hidden = part->had_end ? b->hidden : HIDDEN_NOTHING;
-	part->may_end_early = part->had_end && r->has_long_rest;
 	part->streak_count = 0;
 }
 
@@ -301,48 +300,6 @@ static void range_retry_deferred(struct range *r, struct client *client)
 
 /* ---- Resolving offsets -------------------------------------------------------------------- */
 
-static int64_t range_first_offset(const struct range *r, const struct bounds *b)
-{
-	return r->is_tail ? b->log_start_offset : b->start_offset;
-}
-
-/* Sets has_long_rest. The offsets after the end time are looked up only if they can be enough. */
-static int range_measure_rest(struct range *r, struct admin_batch *batch,
-			      const struct bounds *parts, size_t count, struct err *err)
-{
-	int64_t rest_count = 0;
-
-	r->has_long_rest = false;
-	for (const struct bounds *b = parts; b < parts + count; b++)
-		if (!b->error)
-			rest_count += b->log_end_offset - range_first_offset(r, b);
-	if (!time_window_spares(&r->times, rest_count))
-		return 0;
-
-	struct position *at = arena_array(&batch->arena, count, sizeof(*at));
-
-	for (size_t i = 0; i < count; i++)
-		at[i] = (struct position){.topic = parts[i].topic,
-					  .partition = parts[i].partition,
-					  .offset = parts[i].error ? OFFSET_NONE : r->times.end_ms,
-					  .leader_epoch = -1,
-					  .error = parts[i].error};
-
-	int rc = admin_batch_offsets(batch, at, count, r->read_committed, NULL, err);
-
-	rest_count = 0;
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		const struct bounds *b = &parts[i];
-		int64_t first = MAX(at[i].offset, range_first_offset(r, b));
-
-		if (!at[i].error && at[i].offset >= 0)
-			rest_count +=
-				MAX(MIN(b->end_offset, b->log_end_offset) - first, (int64_t)0);
-	}
-	r->has_long_rest = time_window_spares(&r->times, rest_count);
-	return rc;
-}
-
 static int range_bound_between(struct range *r, struct admin_batch *batch, struct place from,
 			       struct place until, struct bounds *parts, size_t count,
 			       struct err *err)
@@ -363,7 +320,7 @@ static int range_bound_between(struct range *r, struct admin_batch *batch, struc
 		if (rc == 0 && r->hidden_wait_ms > 0)
 			rc = hidden_await(batch, deadline_ms, parts, count, err);
 	} while (rc > 0);
-	return rc < 0 ? rc : range_measure_rest(r, batch, parts, count, err);
+	return rc;
 }
 
 /* Gives the bounds of the partitions in *out (free()). With `may_defer`, an unavailable partition
@@ -651,7 +608,6 @@ static void range_widen(struct range *r, struct consumer *k)
 		if (part->found_count >= r->from.value || left <= 0)
 			continue;
 		part->end_offset = part->begin_offset;
-		part->streak_count = 0;
 		part->begin_offset -= last_len > left / TAIL_GROWTH ? left : last_len * TAIL_GROWTH;
 		/* The seek fails if the partition is no longer assigned. */
 		(void)!range_seek(r, k, str_of(part->key.topic), part->key.partition,

@@ -16,7 +16,6 @@ struct range_part {
 	bool is_paused;        /* and fetching is paused */
 	bool had_end;          /* the partition had reached end_offset when that was set */
 	enum hidden hidden;    /* by an open transaction at tail_offset */
-	bool may_end_early;    /* see time_window_spares() */
 	int32_t streak_count;  /* for time_window_is_passed() */
 	struct uuid topic_id;  /* that the offsets belong to; zero: not known */
 	/* --tail */
@@ -58,8 +57,7 @@ struct range {
 	/* If they are tested, no record's timestamp ends a partition: it is read as far as it
 	 * reaches at end_ms. */
 	struct time_window times;
-	bool has_long_rest; /* time_window_spares() at the last lookup */
-	bool finds_hidden;  /* sets `hidden` in bounds and parts */
+	bool finds_hidden; /* sets `hidden` in bounds and parts */
 	/* How long a lookup waits for a transaction that hides committed records. */
 	int64_t hidden_wait_ms;
 	/* Some partition gets its end_offset only once end_ms has passed. */

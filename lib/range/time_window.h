@@ -9,16 +9,15 @@
 
 #include "range/place.h"
 
-/* TIMES_TESTED spares a long read: if more than TIME_REST_MAX offsets follow the window, a
- * partition ends after TIME_STREAK_COUNT consecutive records that lie TIME_MARGIN_MS past it. */
-#define TIME_REST_MAX 100000
+/* Under TIMES_TESTED, a partition ends after TIME_STREAK_COUNT consecutive records that lie more
+ * than TIME_MARGIN_MS past the window. */
 #define TIME_STREAK_COUNT 1000
 #define TIME_MARGIN_MS 60000
 
 enum time_rule {
 	TIMES_AS_POSITIONS, /* a time stands for the first record that has reached it */
-	TIMES_TESTED,
-	TIMES_EXACT, /* tested, and no partition ends early */
+	TIMES_TESTED,       /* records that are very late may be missed */
+	TIMES_EXACT,        /* tested, to the end of the log */
 };
 
 struct time_window {
@@ -27,9 +26,8 @@ struct time_window {
 	int64_t start_ms, end_ms;
 };
 
-/* Only a PLACE_TIME is a bound. E_USAGE for TIMES_EXACT without one. */
-MUST_USE int time_window_init(struct time_window *w, struct place from, struct place until,
-			      enum time_rule rule, struct err *err);
+/* Only a PLACE_TIME is a bound. */
+struct time_window time_window_of(struct place from, struct place until, enum time_rule rule);
 
 static inline bool time_window_contains(const struct time_window *w, int64_t timestamp)
 {
@@ -55,21 +53,11 @@ static inline bool time_window_ends_early(const struct time_window *w)
 	return w->has_end && w->rule == TIMES_AS_POSITIONS;
 }
 
-/* Whether a partition may end at a streak, given the offsets that follow the window. */
-static inline bool time_window_spares(const struct time_window *w, int64_t rest_count)
-{
-	return w->has_end && w->rule == TIMES_TESTED && rest_count > TIME_REST_MAX;
-}
-
-/* For each record of a partition, whose `streak_count` starts at 0: whether it ends a streak. */
-static inline bool time_window_is_passed(const struct time_window *w, int32_t *streak_count,
-					 int64_t timestamp)
-{
-	bool is_past = timestamp > w->end_ms && timestamp - w->end_ms > TIME_MARGIN_MS;
-
-	*streak_count = is_past ? MIN(*streak_count + 1, TIME_STREAK_COUNT) : 0;
-	return *streak_count == TIME_STREAK_COUNT;
-}
+/* Call for each record of a partition, whose `streak_count` starts at 0. Returns whether the rest
+ * of the partition need not be read: the broker assigns its timestamps, which therefore only grow,
+ * or the rule lets a streak end it. The streak is counted under any rule. */
+bool time_window_is_passed(const struct time_window *w, int32_t *streak_count, int64_t timestamp,
+			   bool is_log_append_time);
 
 /* Where to stop reading a log that exists already, given the range's `until`. */
 struct place time_window_read_end(const struct time_window *w, struct place until);

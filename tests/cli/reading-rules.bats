@@ -228,7 +228,7 @@ ALL="consumer search latest group count analyze cat wait"
 	console_cell "20 30 21 22 31" --since "$(ms 20)"
 }
 
-@test "rules: only a long rest of the log is left unexamined, and that is reported" {
+@test "rules: a time range is read to the log's end, unless --no-exact-times is given" {
 	local columns="consumer search count analyze cat" until
 	later() { yes "$(records 100)" | head -n "$1" | k producer "$T" --input json --quiet; }
 
@@ -236,14 +236,28 @@ ALL="consumer search latest group count analyze cat wait"
 	write 1
 	later 999
 	write 2
-	later 1500
+	later 101000
 	write 3
 	cell "$columns" "1 2 3" 0 "" --until "$until"
-	later 100000
-	cell "$columns" "1 2" 0 "*warning: did not examine 100501 records*--exact-times*" \
-		--until "$until"
 	cell "$columns" "1 2 3" 0 "" --until "$until" --exact-times
-	cell "$columns" "1 2 3" 0 "" --until "@$(ms 40)"
+	cell "$columns" "1 2" 0 "" --until "$until" --no-exact-times
+	cell "$columns" "1 2 3" 0 "" --until "@$(ms 40)" --no-exact-times
+}
+
+@test "rules: a time range ends at the first later record that the broker has timestamped" {
+	# A config takes effect a moment after the command.
+	has_type() { write 9 && k consumer "$T" --offset -1 --exit --json | grep -q "$1"; }
+	use_type()
+	{
+		k topics alter "$T" --config "message.timestamp.type=$1"
+		wait_for 60 has_type "$1"
+	}
+
+	write 1 20 2
+	use_type LogAppendTime
+	use_type CreateTime
+	write 3
+	cell "consumer search count analyze cat" "1 2" 0 "" --until "@$(ms 5)"
 }
 
 @test "rules: what is held in memory is bounded by the process's limit" {

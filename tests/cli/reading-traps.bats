@@ -45,9 +45,7 @@ abort_then_commit()
 	wait_for 60 ends_at 4
 }
 
-@test "times: --exact-times needs a time, and keeps no progress beyond its end" {
-	run -2 kav_b consumer "$T" -o 1 -e --exact-times
-	run -2 kav_b topics count "$T" --exact-times
+@test "times: --exact-times keeps no progress beyond its end" {
 	run -2 kav_b consumer "$T" -G "$T" --until @0000000000030 --exact-times
 	run -2 kav_b copy "$T" "$T-copy" --until @0000000000030 --exact-times
 	consume -G "$T" --until @0000000000030 --exact-times --no-commit

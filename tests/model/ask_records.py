@@ -135,7 +135,7 @@ def wait_records(q):
 def exact_times(q):
     start, until = sorted([q.time(), q.time()])
     records = model.within_times(q.topic.read(read_committed=True), start, until)
-    bounds = [f"--since={start}", f"--until=@{until}", "--exact-times"]
+    bounds = [f"--since={start}", f"--until=@{until}"]
     options = [*bounds, "--isolation-level=read_committed"]
     is_hiding = hides_records(q, model.Position("@", start), model.Position("@", until))
     rows = consume(q, *options, "--exit", is_partial=is_hiding)
@@ -146,7 +146,8 @@ def exact_times(q):
                    is_decoded=False)
     [answer] = q.json("topics", "analyze", q.topic.name, *bounds, *PATIENT)
     expect("number of records", answer["records"], len(records))
-    q.run("copy", q.topic.name, q.name, f"--offset=@{start}", *bounds[1:], statuses=job_statuses(q))
+    q.run("copy", q.topic.name, q.name, f"--offset=@{start}", *bounds[1:], "--exact-times",
+          statuses=job_statuses(q))
     expect_written(q.system.read_target(q.name, len(q.topic.partitions)), records)
 
 

@@ -193,7 +193,7 @@ class Group:
 
 
 def within_times(records, start, until):
-    """--exact-times: a record's position in the log does not matter."""
+    """A record's position in the log does not matter."""
     return [r for r in records if start <= r.timestamp < until]
 
 

@@ -84,11 +84,11 @@ bool walk_test_time(struct walk *w, const struct record *r)
 {
 	struct range_part *part = w->part;
 
-	if (part && part->may_end_early &&
-	    time_window_is_passed(&w->range.times, &part->streak_count, r->timestamp)) {
-		w->unexamined_count += part->end_offset - (r->offset + 1);
+	/* --tail sizes its next window by end_offset. */
+	if (part && part->had_end && !w->range.is_tail &&
+	    time_window_is_passed(&w->range.times, &part->streak_count, r->timestamp,
+				  w->view.is_log_append_time))
 		part->end_offset = r->offset + 1;
-	}
 	return time_window_contains(&w->range.times, r->timestamp);
 }
 
@@ -100,6 +100,26 @@ void walk_give_back(struct walk *w, bool includes_last)
 	if (first < b->count)
 		consumer_rewind(w->options.consumer, b->topic, b->partition,
 				b->records[first].offset);
+}
+
+void walk_label_progress(const struct walk *w, struct progress *p)
+{
+	const struct range_part *part;
+	bool has_streak = false;
+
+	if (!p->is_on || clock_mono_ms() < p->redraw_ms || w->range.times.rule != TIMES_EXACT)
+		return;
+	MAP_FOREACH (&w->range.parts, part, struct range_part, key.node) {
+		const int64_t position = consumer_position(
+			w->options.consumer, str_of(part->key.topic), part->key.partition);
+
+		if (part->streak_count == TIME_STREAK_COUNT)
+			has_streak = true;
+		else if (position >= 0 && position < part->end_offset)
+			return;
+	}
+	if (has_streak)
+		p->what = "past the range (see --no-exact-times)";
 }
 
 /* ---- What was left out -------------------------------------------------------------------- */
@@ -148,15 +168,6 @@ static size_t walk_name_hidden(const struct walk *w, const struct bounds *logs, 
 	return found_count;
 }
 
-void walk_report_unexamined(int64_t count)
-{
-	if (count > 0)
-		warning(WARN_UNCHECKED,
-			"did not examine %" PRId64 " record%s, since the %d before them lie "
-			"over a minute past the range; --exact-times reads them too",
-			count, count == 1 ? "" : "s", TIME_STREAK_COUNT);
-}
-
 bool walk_report(struct walk *w)
 {
 	const struct range_part *part;
@@ -180,8 +191,6 @@ bool walk_report(struct walk *w)
 	size_t hiding_count = walk_name_hidden(w, logs, count, HIDDEN_COMMITTED, &a);
 
 	arena_fini(&a);
-	walk_report_unexamined(w->unexamined_count);
-	w->unexamined_count = 0;
 	return hiding_count == 0;
 }
 

@@ -18,17 +18,18 @@
 #define KAVKA_CMD_CLI_RECORDS_WALK_H
 
 #include "cmd/cli/command.h"
+#include "cmd/cli/terminal/progress.h"
 
 #include "format/formatter.h"
 #include "range/range.h"
 
-/* For a command whose arguments have an `exact_times` field. */
+/* For a command whose arguments have an `exact_times` field, which is true by default. */
 /* clang-format off */
 #define OPTS_EXACT_TIMES(opt_flags) \
-	{"exact-times", OPT_FLAG, AT(exact_times), .flags = (opt_flags), \
-	 .summary = "Test the timestamps to the log's end", \
-	 .help = "Compare each record's timestamp with the start and end times, and read to the " \
-		 "end of the log, however long it is."}
+	{"exact-times", OPT_FLAG, AT(exact_times), .flags = OPT_NEGATABLE | (opt_flags), \
+	 .summary = "Stop reading soon after the end time", \
+	 .help = "Do not read to the end of the log for late records: end a partition once 1,000 " \
+		 "consecutive records lie over a minute past the end time."}
 /* clang-format on */
 
 struct walk_options {
@@ -63,7 +64,6 @@ struct walk {
 	struct compressor *compressor;
 	struct record_iter iter;
 	struct record record;
-	int64_t unexamined_count;
 	struct map blocks; /* struct walk_block */
 	int64_t watch_ms;  /* when to look for open transactions next */
 };
@@ -125,12 +125,14 @@ MUST_USE static inline int walk_next(struct walk *w, struct err *err)
  * `includes_last` the last one that it has. Not for whole batches or share groups. */
 void walk_give_back(struct walk *w, bool includes_last);
 
+/* Call before progress_at(). Names --no-exact-times in the line once the consumer is only looking
+ * for late records. */
+void walk_label_progress(const struct walk *w, struct progress *p);
+
 /* Once the range has ended: reports what was left out. False if that includes committed records.
  * Waits for the brokers. */
 bool walk_report(struct walk *w);
 /* The same for a read that has stopped because no records arrived. */
 bool walk_report_idle(struct walk *w);
-/* For a reader of files, which applies time_window_is_passed() itself. */
-void walk_report_unexamined(int64_t count);
 
 #endif
