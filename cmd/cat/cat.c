@@ -415,7 +415,7 @@ static int cat_check(struct cat *c, struct err *err)
 	if (opt_conflict(c->run, "since", "offset", err) < 0 ||
 	    place_opt_parse(c->run, "since", c->args->since, PLACE_OPT_TIME, &c->from, err) < 0 ||
 	    place_opt_parse(c->run, "offset", c->args->offset, 0, &c->from, err) < 0 ||
-	    place_opt_parse(c->run, "until", c->args->until, 0, &c->until, err) < 0)
+	    place_opt_parse_until(c->run, c->args->until, 0, c->from, &c->until, err) < 0)
 		return E_USAGE;
 	c->times = time_window_of(c->from, c->until,
 				  c->args->exact_times ? TIMES_EXACT : TIMES_TESTED);

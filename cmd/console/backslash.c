@@ -393,7 +393,7 @@ static int run_seek(struct console *c, const struct shell_words *words, struct e
 	if (address_parse(text, &address))
 		return receiver_seek_address(c, address, err);
 
-	int rc = shown_time_parse(&c->scratch, text, clock_wall_ms(), &place, err);
+	int rc = place_parse(text, TIME_SYNTAX_TYPED, clock_wall_ms(), &place, err);
 
 	if (rc == 0 && (place.kind == PLACE_STORED || place.kind == PLACE_STOP_TIME))
 		return err_set(err, E_USAGE, "cannot seek to '%s'", text);

@@ -391,14 +391,6 @@ static void console_stop(struct console *c)
 	signals_stop(&c->signals);
 }
 
-/* Besides the consumer's times, --since takes a time of day. */
-static int console_parse_since(struct run *run, struct console_args *args, struct err *err)
-{
-	const char *time = shown_time_complete(&run->arena, args->since, clock_wall_ms());
-
-	return place_opt_parse(run, "since", time, PLACE_OPT_TIME, &args->from, err);
-}
-
 /* As a setting, it also reaches the commands that the console runs. */
 static void console_add_setting(struct run *run, struct console_args *args, const char *pair)
 {
@@ -427,7 +419,7 @@ static int console_check(struct run *run, struct console_args *args, struct err 
 		args->selection.grep = pattern_of_regex(&run->arena, args->selection.grep);
 	if (args->from_beginning)
 		args->from.kind = PLACE_BEGINNING;
-	return args->since ? console_parse_since(run, args, err) : 0;
+	return place_opt_parse(run, "since", args->since, PLACE_OPT_TIME, &args->from, err);
 }
 
 static int console_run(struct run *run, void *data)

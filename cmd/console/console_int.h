@@ -6,7 +6,7 @@
  *	session.c	the clients, and the choice of topic and group
  *	topic_format.c	how the topic's keys and values are serialized
  *	shown_keys.c	the stored bytes and the partitions of the keys that were shown
- *	shown_time.c	times, as they are printed and typed
+ *	shown_time.c	times, as they are printed
  *	address.c	the record at PARTITION@OFFSET
  *	receiver.c	the consumer
  *	merge.c		its partitions in timestamp order
@@ -265,11 +265,6 @@ struct stored_key stored_key_of(const struct record *record);
 
 /* Local time with its offset from UTC, and with the date unless it is recent. */
 const char *shown_time_format(struct arena *a, int64_t timestamp, int64_t now_ms);
-/* Puts its date before a time of day. Returns any other text unchanged. */
-const char *shown_time_complete(struct arena *a, const char *text, int64_t now_ms);
-/* Parses a position or a time of day. 0 or E_INVALID. */
-MUST_USE int shown_time_parse(struct arena *a, const char *text, int64_t now_ms, struct place *out,
-			      struct err *err);
 
 /* ---- address.c ---- */
 

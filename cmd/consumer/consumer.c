@@ -37,7 +37,8 @@ static const struct opt consumer_opts[] = {
 	 .help = "Start at the earliest offset if the group has no committed offset."},
 	{"since", OPT_STRING, AT(since), .arg = "time", .flags = OPT_OWN,
 	 .summary = "Start at a time, such as 1h (ago)",
-	 .help = "Start at this time, such as 1h or 2026-08-01; short for --offset @TIME."},
+	 .help = "Start at this time, such as 1h, 09:00, yesterday or 2026-08-01; short for "
+		 "--offset @TIME."},
 	{"until", OPT_STRING, AT(until), .arg = "offset", .flags = OPT_OWN,
 	 .complete = COMPLETE_WORDS, .words = "end",
 	 .help = "Stop before this position, given as for --offset; end is the current end "

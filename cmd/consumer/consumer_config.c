@@ -103,7 +103,7 @@ static int check_range(struct run *run, struct consumer_args *args, struct err *
 	for (unsigned i = 0; rc == 0 && i < args->offsets.count; i++)
 		rc = check_offset(run, args, args->offsets.items[i], err);
 	if (rc == 0)
-		rc = place_opt_parse(run, "until", args->until, 0, &args->end, err);
+		rc = place_opt_parse_until(run, args->until, 0, args->from, &args->end, err);
 	if (rc < 0)
 		return rc;
 	if (args->is_tail && args->until)

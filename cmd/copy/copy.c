@@ -402,7 +402,7 @@ static int copy_options(struct copy *c, struct err *err)
 	if (opt_conflict(run, "since", "offset", err) < 0 ||
 	    place_opt_parse(run, "since", args->since, PLACE_OPT_TIME, &o->offset, err) < 0 ||
 	    place_opt_parse(run, "offset", args->offset, PLACE_OPT_ANY, &o->offset, err) < 0 ||
-	    place_opt_parse(run, "until", args->until, PLACE_OPT_ANY, &o->until, err) < 0)
+	    place_opt_parse_until(run, args->until, PLACE_OPT_ANY, o->offset, &o->until, err) < 0)
 		return E_USAGE;
 	return copy_places(args, o, err);
 }

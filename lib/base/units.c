@@ -292,8 +292,8 @@ int time_parse(const char *text, enum time_syntax syntax, int64_t now_ms, int64_
 	if (strlen(text) >= sizeof(date) || java_time_parse(date, ms, NULL) < 0)
 		return err_set(err, E_INVALID,
 			       "invalid time '%s': expected milliseconds, 2026-08-01, "
-			       "2026-08-01T17:30:00Z, now, or -90s -15m -2h -7d",
-			       text);
+			       "2026-08-01T17:30:00Z, %snow, or -90s -15m -2h -7d",
+			       text, syntax == TIME_SYNTAX_TYPED ? "17:30, today, " : "");
 	if (syntax == TIME_SYNTAX_DATA || strpbrk(strchr(date, 'T'), "Zz+-"))
 		return 0;
 	return time_from_local(date, is_date, ms, err);

@@ -334,12 +334,15 @@ int bounds_skip_older(struct admin_batch *batch, int64_t time_ms, struct bounds 
 int bounds_resolve(struct admin_batch *batch, bool read_committed, struct place from,
 		   struct place until, struct bounds *parts, size_t count, struct err *err)
 {
+	int64_t longest = -1;
 	int rc = 0;
 
 	for (const struct bounds *b = parts; b < parts + count; b++)
-		if (!b->error && (place_check(from, b->high_watermark, err) < 0 ||
-				  place_check(until, b->high_watermark, err) < 0))
-			return E_USAGE;
+		if (!b->error)
+			longest = MAX(longest, b->high_watermark);
+	if (longest >= 0 &&
+	    (place_check(from, longest, err) < 0 || place_check(until, longest, err) < 0))
+		return E_USAGE;
 	/* The range starts where the range from the log start until `from` ends. */
 	for (struct bounds *b = parts; b < parts + count; b++)
 		b->start_offset = b->end_offset = b->log_start_offset;

@@ -1,5 +1,6 @@
 #include "range/place.h"
 
+#include "base/calendar.h"
 #include "base/mem.h"
 #include "base/order.h"
 
@@ -7,12 +8,18 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 
 #define PLACE_PARTITIONS_MAX 200000 /* of one list: as many as a cluster may have */
+#define TEN_DIGITS_MIN INT64_C(1000000000)
 #define THIRTEEN_DIGITS_MIN INT64_C(1000000000000)
+/* A time of day means its last occurrence, but a producer's clock may be this far ahead. */
+#define AHEAD_MS INT64_C(3600000)
+#define DATED_TEXT_MAX 64
 
 static const struct {
 	const char *word;
@@ -41,12 +48,63 @@ static bool place_number(const char *text, int64_t *out)
 	return *end == '\0' && errno == 0;
 }
 
+bool place_is_time_of_day(const char *text)
+{
+	return fnmatch("[0-9]:*", text, 0) == 0 || fnmatch("[0-9][0-9]:*", text, 0) == 0;
+}
+
+static int32_t local_offset_s(int64_t time_ms)
+{
+	const time_t seconds = floor_div(time_ms, 1000);
+	struct tm local;
+
+	return localtime_r(&seconds, &local) ? (int32_t)local.tm_gmtoff : 0;
+}
+
+/* Spells today, yesterday or a time of day with its date, in `dated`. Returns other texts as they
+ * are. */
+static const char *place_add_date(const char *text, int64_t now_ms, char dated[DATED_TEXT_MAX])
+{
+	char clock[DATED_TEXT_MAX / 2] = "";
+	int64_t local_ms = now_ms + local_offset_s(now_ms) * INT64_C(1000);
+
+	if (strcasecmp(text, "yesterday") == 0) {
+		local_ms -= CALENDAR_DAY_MS;
+	} else if (place_is_time_of_day(text)) {
+		const int len =
+			snprintf(clock, sizeof(clock), "T%s%s", text[1] == ':' ? "0" : "", text);
+		int32_t offset_s = local_offset_s(now_ms + AHEAD_MS);
+		struct str rest = str_of(clock + 1);
+		struct calendar_time time = {0};
+
+		if (len >= (int)sizeof(clock) || !calendar_take_time(&rest, &time) ||
+		    (rest.len > 0 && !calendar_take_zone(&rest, &offset_s)))
+			return text;
+
+		const int of_day_s = (time.hour * 60 + time.minute) * 60 + time.second;
+
+		/* Going back by the time of day ends in the day of its last occurrence. */
+		local_ms = now_ms + AHEAD_MS + (offset_s - of_day_s) * INT64_C(1000);
+	} else if (strcasecmp(text, "today") != 0) {
+		return text;
+	}
+
+	const struct calendar_time day = calendar_from_ms(local_ms);
+
+	snprintf(dated, DATED_TEXT_MAX, "%04d-%02d-%02d%s", (int)day.year, day.month, day.day,
+		 clock);
+	return dated;
+}
+
 int place_parse_time(const char *text, enum time_syntax syntax, int64_t now_ms, int64_t *time_ms,
 		     struct err *err)
 {
+	char dated[DATED_TEXT_MAX];
 	int64_t age_ms;
 
 	text += *text == '@';
+	if (syntax == TIME_SYNTAX_TYPED)
+		text = place_add_date(text, now_ms, dated);
 	if (!isdigit((unsigned char)*text) || place_number(text, &age_ms) ||
 	    duration_parse(text, &age_ms, NULL) < 0)
 		return time_parse(text, syntax, now_ms, time_ms, err);
@@ -91,8 +149,8 @@ int place_parse(const char *text, enum time_syntax syntax, int64_t now_ms, struc
 		out->kind = PLACE_OFFSET;
 	else if ((*text == '-' || *text == '+') && place_number(text + 1, &out->value))
 		out->kind = *text == '-' ? PLACE_BEFORE_END : PLACE_AFTER_BEGINNING;
-	else if (fnmatch("[12][0-9][0-9][0-9]-*", text, 0) == 0) /* a date has its own errors */
-		return place_parse_since(text, syntax, now_ms, out, err);
+	else if (fnmatch("[12][0-9][0-9][0-9]-*", text, 0) == 0 || place_is_time_of_day(text))
+		return place_parse_since(text, syntax, now_ms, out, err); /* has its own errors */
 	else if (place_parse_since(text, syntax, now_ms, &time, NULL) == 0)
 		*out = time;
 	else
@@ -101,6 +159,14 @@ int place_parse(const char *text, enum time_syntax syntax, int64_t now_ms, struc
 			       "-N (before the end), +N (after the beginning) or @TIME",
 			       text);
 	return 0;
+}
+
+int place_parse_until(const char *text, enum time_syntax syntax, int64_t now_ms, struct place from,
+		      struct place *out, struct err *err)
+{
+	if (from.kind == PLACE_TIME && place_is_time_of_day(text + (*text == '@')))
+		now_ms = MIN(from.value, INT64_MAX / 2) + CALENDAR_DAY_MS - AHEAD_MS;
+	return place_parse(text, syntax, now_ms, out, err);
 }
 
 int64_t place_offset(struct place place, int64_t log_start, int64_t log_end, int64_t otherwise)
@@ -117,8 +183,10 @@ int64_t place_offset(struct place place, int64_t log_start, int64_t log_end, int
 
 bool place_resembles_time(struct place place)
 {
-	return place.kind == PLACE_OFFSET && place.value >= THIRTEEN_DIGITS_MIN &&
-	       place.value < 10 * THIRTEEN_DIGITS_MIN;
+	const int64_t min =
+		place.value < THIRTEEN_DIGITS_MIN ? TEN_DIGITS_MIN : THIRTEEN_DIGITS_MIN;
+
+	return place.kind == PLACE_OFFSET && place.value >= min && place.value < 10 * min;
 }
 
 int place_check(struct place place, int64_t log_end, struct err *err)

@@ -9,7 +9,8 @@
  *	e@TIME					where to stop (in --offset, as kcat has it)
  *
  * TIME: as time_parse() of base/units.h takes it, or a duration such as 1h, which counts back from
- * now. Only a number needs the @. */
+ * now. With TIME_SYNTAX_TYPED also today, yesterday, or a time of day such as 09:00, which lies
+ * between 23 hours ago and one hour ahead. Only a number needs the @. */
 #ifndef KAVKA_RANGE_PLACE_H
 #define KAVKA_RANGE_PLACE_H
 
@@ -40,6 +41,13 @@ struct place {
 MUST_USE int place_parse(const char *text, enum time_syntax syntax, int64_t now_ms,
 			 struct place *out, struct err *err);
 
+/* The same for the end of a range. After a start time, a time of day is its next occurrence. */
+MUST_USE int place_parse_until(const char *text, enum time_syntax syntax, int64_t now_ms,
+			       struct place from, struct place *out, struct err *err);
+
+/* Whether it begins as 9:00 or 09:00 does. */
+bool place_is_time_of_day(const char *text);
+
 /* Parses TIME or @TIME, for options in which a number is a timestamp. 0 or E_INVALID. */
 MUST_USE int place_parse_time(const char *text, enum time_syntax syntax, int64_t now_ms,
 			      int64_t *time_ms, struct err *err);
@@ -51,7 +59,7 @@ MUST_USE int place_parse_since(const char *text, enum time_syntax syntax, int64_
  * the log. `otherwise` for the kinds that the log's extent does not determine. */
 int64_t place_offset(struct place place, int64_t log_start, int64_t log_end, int64_t otherwise);
 
-/* Whether it is an offset of thirteen digits, like a time in milliseconds. */
+/* Whether it is an offset of ten or thirteen digits, like seconds or milliseconds since 1970. */
 bool place_resembles_time(struct place place);
 /* E_USAGE if such an offset lies beyond the log's end, since the @ was probably forgotten. */
 MUST_USE int place_check(struct place place, int64_t log_end, struct err *err);

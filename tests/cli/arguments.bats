@@ -19,6 +19,7 @@ setup()
 	seq 3 | kav producer "$T" --key old --timestamp -3h
 	seq 4 5 | kav producer "$T" --key new --timestamp -30min
 	ms=$((EPOCHSECONDS - 3600))000
+	printf -v clock '%(%R)T' "${ms%000}"
 }
 
 # The options that take a position or a time, each after the meaning of a bare number.
@@ -74,9 +75,16 @@ accepts()
 
 rule_unambiguous()
 {
-	for value in 0 1s -2h "@$ms" 2020-02-02T10:00Z; do
+	for value in 0 1s -2h "@$ms" 2020-02-02T10:00Z yesterday "@$clock"; do
 		accepts "$value"
 	done
+	given "$clock"
+	if [ "${words[-1]}" = --offset ]; then
+		expect 2
+		err_has "write @$clock"
+	else
+		expect 0
+	fi
 }
 
 rule_milliseconds()
@@ -84,10 +92,12 @@ rule_milliseconds()
 	if [ "$meaning" = time ]; then
 		accepts "$ms"
 	else
-		given "$ms"
-		[ "$status" -ne 0 ]
-		err_has "offset $ms lies beyond the end of the log; for a time, write "
-		err_has "@$ms"
+		for value in "$ms" "${ms%000}"; do
+			given "$value"
+			[ "$status" -ne 0 ]
+			err_has "offset $value lies beyond the end of the log; for a time, write "
+			err_has "@$value"
+		done
 	fi
 }
 
@@ -154,6 +164,17 @@ rule_invalid_date()
 	[ "$(kav topics count "$T" --until "@${ms%000}")" = 3 ]
 	run -2 kav groups reset --create "$T" --topic "$T" --by-duration 15 --dry-run
 	out_has "--by-duration: 15 needs a unit"
+}
+
+@test "arguments: beside --since, --until takes the same times" {
+	kav backup saved --topic "$T"
+	for until in "$ms" "${ms%000}" "$clock" 3; do
+		range=(--since $((EPOCHSECONDS - 4 * 3600)) --until "$until")
+		[ "$(kav consumer "$T" "${range[@]}" | xargs)" = "1 2 3" ]
+		[ "$(kav cat saved "${range[@]}" | xargs)" = "1 2 3" ]
+		[ "$(kav topics count "$T" "${range[@]}")" = 3 ]
+		[ "$(kav copy "$T" "$T-$SRANDOM" "${range[@]}" --output json | jq .records)" = 3 ]
+	done
 }
 
 @test "arguments: M is never read as minutes silently" {

@@ -15,6 +15,10 @@ enum place_opt_flag {
 /* Parses the value of --`option`. A NULL `text` leaves *out unchanged. 0 or E_USAGE. */
 MUST_USE int place_opt_parse(const struct run *run, const char *option, const char *text,
 			     unsigned flags, struct place *out, struct err *err);
+/* The same for --until, given the range's start. Beside --since, ten or thirteen digits are a
+ * time. */
+MUST_USE int place_opt_parse_until(const struct run *run, const char *text, unsigned flags,
+				   struct place from, struct place *out, struct err *err);
 /* The same for a timestamp, which is negative before 1970. */
 MUST_USE int place_opt_parse_time(const struct run *run, const char *option, const char *text,
 				  int64_t *time_ms, struct err *err);

@@ -16,11 +16,11 @@ static void use_zone(const char *zone)
 	tzset();
 }
 
-static void expect(struct arena *a, const char *text, int64_t now_ms, int64_t time_ms)
+static void expect(const char *text, int64_t now_ms, int64_t time_ms)
 {
 	struct place place;
 
-	assert_int_equal(shown_time_parse(a, text, now_ms, &place, NULL), 0);
+	assert_int_equal(place_parse(text, TIME_SYNTAX_TYPED, now_ms, &place, NULL), 0);
 	assert_int_equal(place.kind, PLACE_TIME);
 	assert_int_equal(place.value, time_ms);
 }
@@ -38,8 +38,8 @@ static void test_a_shown_time_is_read_back_hours_later(void **state UNUSED)
 			int64_t time_ms = NOW_MS + hours * HOUR_MS;
 			const char *text = shown_time_format(&a, time_ms, NOW_MS);
 
-			expect(&a, text, NOW_MS, time_ms);
-			expect(&a, text, NOW_MS + 10 * HOUR_MS, time_ms);
+			expect(text, NOW_MS, time_ms);
+			expect(text, NOW_MS + 10 * HOUR_MS, time_ms);
 		}
 	}
 	arena_fini(&a);
@@ -48,18 +48,15 @@ static void test_a_shown_time_is_read_back_hours_later(void **state UNUSED)
 static void test_a_time_without_a_zone_is_local(void **state UNUSED)
 {
 	struct place place;
-	struct arena a;
 
-	arena_init(&a);
 	use_zone("CET-1CEST,M3.5.0,M10.5.0/3");
-	expect(&a, "04:00", NOW_MS, NOW_MS);
-	expect(&a, "5:00", NOW_MS, NOW_MS + HOUR_MS);
-	expect(&a, "@2026-10-25 04:00", NOW_MS, NOW_MS);
+	expect("04:00", NOW_MS, NOW_MS);
+	expect("5:00", NOW_MS, NOW_MS + HOUR_MS);
+	expect("@2026-10-25 04:00", NOW_MS, NOW_MS);
 	/* Before the clock was set back. */
-	expect(&a, "01:00", NOW_MS, NOW_MS - 4 * HOUR_MS);
-	expect(&a, "06:00", NOW_MS, NOW_MS - 23 * HOUR_MS);
-	assert_int_equal(shown_time_parse(&a, "02:30", NOW_MS, &place, NULL), E_INVALID);
-	arena_fini(&a);
+	expect("01:00", NOW_MS, NOW_MS - 4 * HOUR_MS);
+	expect("06:00", NOW_MS, NOW_MS - 23 * HOUR_MS);
+	assert_int_equal(place_parse("02:30", TIME_SYNTAX_TYPED, NOW_MS, &place, NULL), E_INVALID);
 }
 
 int main(void)

@@ -4,6 +4,7 @@
 #include "range/place.h"
 
 #include <stdlib.h>
+#include <time.h>
 
 #define NOW 1785542400000 /* 2026-08-01T00:00:00Z */
 
@@ -67,15 +68,73 @@ static void test_places(void **state)
 				 E_INVALID);
 }
 
-static void test_thirteen_digits_are_an_offset_within_the_log(void **state UNUSED)
+static void test_the_digits_of_a_time_are_an_offset_within_the_log(void **state UNUSED)
 {
 	const struct place place = {PLACE_OFFSET, NOW};
 
 	assert_int_equal(place_check(place, NOW, &err), 0);
 	assert_int_equal(place_check(place, NOW - 1, &err), E_USAGE);
+	assert_int_equal(place_check((struct place){PLACE_OFFSET, NOW / 1000}, NOW, &err), 0);
+	assert_int_equal(place_check((struct place){PLACE_OFFSET, NOW / 1000}, 0, &err), E_USAGE);
+	assert_int_equal(place_check((struct place){PLACE_OFFSET, NOW / 10000}, 0, &err), 0);
+	assert_int_equal(place_check((struct place){PLACE_OFFSET, NOW / 100}, 0, &err), 0);
 	assert_int_equal(place_check((struct place){PLACE_OFFSET, NOW / 10}, 0, &err), 0);
 	assert_int_equal(place_check((struct place){PLACE_OFFSET, NOW * 10}, 0, &err), 0);
 	assert_int_equal(place_check((struct place){PLACE_TIME, NOW}, 0, &err), 0);
+}
+
+static int64_t ms_of(const char *text)
+{
+	int64_t ms;
+
+	assert_int_equal(java_time_parse(text, &ms, &err), 0);
+	return ms;
+}
+
+static void test_days_and_times_of_day(void **state UNUSED)
+{
+	/* `from` is the start of the range that `text` ends. Without `meant`, it is invalid. */
+	static const struct {
+		const char *now, *from, *text, *meant;
+	} cases[] = {
+		{"2026-08-01T00:30+02", NULL, "today", "2026-08-01T00:00+02"},
+		{"2026-08-01T23:30+02", NULL, "@Today", "2026-08-01T00:00+02"},
+		{"2026-01-01T00:00+01", NULL, "yesterday", "2025-12-31T00:00+01"},
+		/* After days of 23 and of 25 hours. */
+		{"2026-03-30T00:30+02", NULL, "yesterday", "2026-03-29T00:00+01"},
+		{"2026-10-25T23:30+01", NULL, "yesterday", "2026-10-24T00:00+02"},
+		{"2026-08-01T12:00+02", NULL, "09:00", "2026-08-01T09:00+02"},
+		{"2026-08-01T12:00+02", NULL, "@9:00:01.5", "2026-08-01T09:00:01.5+02"},
+		{"2026-08-01T12:00+02", NULL, "13:00", "2026-08-01T13:00+02"},
+		{"2026-08-01T12:00+02", NULL, "13:01", "2026-07-31T13:01+02"},
+		{"2026-08-01T12:00+02", NULL, "11:01Z", "2026-07-31T11:01Z"},
+		{"2026-08-01T12:00+02", "2026-08-01T09:00+02", "17:00", "2026-08-01T17:00+02"},
+		{"2026-08-01T12:00+02", "2026-07-31T22:00+02", "02:00", "2026-08-01T02:00+02"},
+		{"2026-08-01T12:00+02", "2026-01-01T09:00+01", "@9:01", "2026-01-01T09:01+01"},
+		{"2026-08-01T12:00+02", "2026-01-01T09:00+01", "1h", "2026-08-01T11:00+02"},
+		{"2026-10-25T12:00+01", NULL, "02:30", NULL},
+		{"2026-08-01T12:00+02", NULL, "25:00", NULL},
+		{"2026-08-01T12:00+02", NULL, "9:0", NULL},
+		{"2026-08-01T12:00+02", NULL, "09:00pm", NULL},
+	};
+	struct place place;
+
+	assert_int_equal(setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1), 0);
+	tzset();
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct place from = {PLACE_BEGINNING, 0};
+
+		if (cases[i].from)
+			from = (struct place){PLACE_TIME, ms_of(cases[i].from)};
+		assert_int_equal(place_parse_until(cases[i].text, TIME_SYNTAX_TYPED,
+						   ms_of(cases[i].now), from, &place, &err),
+				 cases[i].meant ? 0 : E_INVALID);
+		assert_int_equal(place.kind, PLACE_TIME);
+		if (cases[i].meant)
+			assert_int_equal(place.value, ms_of(cases[i].meant));
+	}
+	assert_int_equal(place_parse("@today", TIME_SYNTAX_DATA, NOW, &place, &err), E_INVALID);
+	assert_int_equal(place_parse("@09:00", TIME_SYNTAX_DATA, NOW, &place, &err), E_INVALID);
 }
 
 static void test_partitions(void **state)
@@ -140,7 +199,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_places),
-		cmocka_unit_test(test_thirteen_digits_are_an_offset_within_the_log),
+		cmocka_unit_test(test_the_digits_of_a_time_are_an_offset_within_the_log),
+		cmocka_unit_test(test_days_and_times_of_day),
 		cmocka_unit_test(test_partitions),
 		cmocka_unit_test(test_empty_ranges),
 	};
