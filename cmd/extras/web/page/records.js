@@ -167,6 +167,12 @@ function asked(query) {
 	};
 }
 
+/* A read fails if committed records are hidden, but the records before them stand. */
+function keepPartial(problem) {
+	if (!problem.output || !problem.message.includes("open transaction")) throw problem;
+	return { output: problem.output, error: problem.message };
+}
+
 /* The result of an order for at most `limit` records: { records, remarks }. The records are
  * truncated if they are too large to be read whole. */
 async function readRecords(wanted, limit, runner = run) {
@@ -176,11 +182,7 @@ async function readRecords(wanted, limit, runner = run) {
 			if (problem.status !== TOO_LARGE) throw problem;
 			return runner({ ...wanted, options: { ...wanted.options, truncate } });
 		})
-		.catch((problem) => {
-			/* A search fails if committed records are hidden, but its matches stand. */
-			if (!problem.output || !problem.message.includes("open transaction")) throw problem;
-			return { output: problem.output, error: problem.message };
-		});
+		.catch(keepPartial);
 
 	return {
 		/* A record that is nested too deeply for the server's parser comes as a line of text. */
@@ -336,7 +338,7 @@ export function recordsPart({ topic, home, query }) {
 		const { command, options } = readOrder(topic, now);
 		const wanted = { ...withoutTombstones(options, all), ...csvOptions(all) };
 
-		return (await shellRun({ command, options: wanted })).output;
+		return (await shellRun({ command, options: wanted }).catch(keepPartial)).output;
 	}
 
 	/* Also the selected one, which may not have been sampled yet. */
