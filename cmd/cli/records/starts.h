@@ -3,7 +3,6 @@
 #ifndef KAVKA_CMD_CLI_RECORDS_STARTS_H
 #define KAVKA_CMD_CLI_RECORDS_STARTS_H
 
-#include "base/arena.h"
 #include "base/buf.h"
 #include "base/map.h"
 
@@ -15,7 +14,5 @@ void starts_fini(struct starts *s);
 /* Records the group's offset in a partition, unless an earlier call has. */
 void starts_add(struct starts *s, struct str topic, int32_t partition, int64_t offset);
 bool starts_has(const struct starts *s, struct str topic, int32_t partition);
-/* "orders-0@10, orders-1@7", sorted. A long list ends with the number of the others. */
-const char *starts_text(const struct starts *s, struct arena *a);
 
 #endif
