@@ -67,9 +67,9 @@ refused()
 
 @test "class list: the same key is the same student, and another key another" {
 	class_of Name,ID,Email Ana,01041,a@x Bo,1042,b@x
-	list Name,id,E-mail Anna,1041,new@x Bo,1043,b@x
+	list Name,id,E-mail Anna,1041,a@x Bo,1043,new@x
 	previews .user,.name,.email,.status \
-		"ana:Anna:new@x:renamed bo:Bo:b@x:unlisted bo2:Bo:b@x:new"
+		"ana:Anna:a@x:renamed bo:Bo:b@x:unlisted bo2:Bo:new@x:new"
 	list Name,ID,Email Cy,1044,c@x Di,1044,d@x
 	refused "lines 2 and 3 have the same 'ID', 1044"
 	list Name,ID,Email Ana,,a@x
@@ -78,6 +78,25 @@ refused()
 	refused "identifies its students by 'ID', which this list lacks"
 	kavka lab up --students list.csv --key-column email
 	previews .user,.name,.status "ana:Anna:enrolled bo:Bo:unlisted"
+}
+
+@test "class list: an id that contradicts a name and an address is refused until its meaning is given" {
+	class_of ID,Name,Email 1,Ida,ida@x 2,Tom,tom@x 3,Uli,
+	kavka lab invite --json >before
+	list ID,Name,Email 1,Eva,eva@x
+	refused "line 2: the 'ID' 1 belongs to Ida, ida@x, not to Eva, eva@x"
+	refused "name the column of addresses with --key-column" --key-column ID
+	previews .user,.email "ida:ida@x tom:tom@x uli:- eva:eva@x" --key-column Email
+	previews .user,.email "ida:eva@x tom:tom@x uli:-" --rename
+	list ID,Name,Email 7,Tom,TOM@x
+	refused "line 2: Tom, TOM@x, is enrolled with the 'ID' 2, not 7"
+	previews .user,.id "ida:1 tom:7 uli:3" --rename
+	list ID,Name,Email 2,Tom,tom@x 7,Tom,tom@x
+	refused "line 3 repeats the name and address of tom" --rename
+	kavka lab invite --json | cmp - before
+	# One of the two is the same, or an address is missing.
+	list ID,Name,Email 1,Ida,new@x 2,Thomas, 3,Ulrich,uli@x 4,Sister,tom@x
+	previews .user,.status "ida:enrolled tom:renamed uli:renamed sister:new"
 }
 
 @test "class list: a latecomer does not get a namesake's password" {

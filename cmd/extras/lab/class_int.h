@@ -90,7 +90,7 @@ struct class_list {
 	const struct class_column *email; /* one of `columns`, or NULL */
 	const struct class_column *key;   /* one of them, or `names`; NULL: it is not chosen yet */
 	bool is_numbered;
-	bool renames;     /* a user name suffices to identify a student whose name differs */
+	bool renames;     /* rows that contradict enrolled students are the same people */
 	bool drops_email; /* the stored addresses are not the students' */
 };
 

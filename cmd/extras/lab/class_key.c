@@ -1,4 +1,5 @@
-/* The key of a class: the column that identifies its students. The same key is the same student.
+/* The key of a class: the column that identifies its students. The same key is the same student,
+ * but a list is refused if both the name and the address contradict an id.
  *
  * The first list chooses it: the first column that is filled and distinct for all students, among
  * the ids, then the address, then the name. The class remembers that column. For one that was
@@ -241,6 +242,105 @@ static int row_check_namesake(const struct class_list *list, unsigned row, struc
 	return 0;
 }
 
+static bool key_is_id(const struct class_list *list)
+{
+	return list->key->title && list->key != list->email && !class_key_has_users(list);
+}
+
+/* The student's address, if the row has one to compare it with; else NULL. */
+static const char *row_rival_email(const struct class_list *list, unsigned row,
+				   struct props *stored, const struct student *student)
+{
+	if (!list->email || !cell_is_filled(list->email, row))
+		return NULL;
+	return student_cell(stored, student, list->email);
+}
+
+/* A sign-up form counts its responses from 1, so a later form repeats the ids of the first. */
+static bool row_reuses_id(const struct class_list *list, unsigned row, struct props *stored,
+			  const struct student *student)
+{
+	const char *email = row_rival_email(list, row, stored, student);
+
+	return email && !key_equals(email, list->email->cells[row]) &&
+	       !key_equals(student->name, list->names.cells[row]);
+}
+
+/* The student who has both the name and the address of the row, or NULL. */
+static struct student *row_find_double(const struct class_list *list, unsigned row,
+				       struct props *stored, const struct class_roster *roster)
+{
+	for (struct student *s = roster->students; s < roster->students + roster->count; s++) {
+		if (!key_equals(s->name, list->names.cells[row]))
+			continue;
+
+		const char *email = row_rival_email(list, row, stored, s);
+
+		if (email && key_equals(email, list->email->cells[row]))
+			return s;
+	}
+	return NULL;
+}
+
+/* Matches the rows that have an enrolled student's name and address under a new id. */
+static int rows_match_new_ids(const struct class_list *list, const struct class_roster *roster,
+			      struct props *stored, struct student **students, struct err *err)
+{
+	for (unsigned row = 0; row < list->count; row++) {
+		struct student *student =
+			students[row] ? NULL : row_find_double(list, row, stored, roster);
+
+		if (!student)
+			continue;
+		if (student->is_listed)
+			return err_set(err, E_MALFORMED,
+				       "line %lld repeats the name and address of %s with another "
+				       "'%s': for the same person, delete one of the rows, and for "
+				       "another student, write another address",
+				       (long long)list->lines[row], student->user,
+				       list->key->title);
+		students[row] = student;
+		student->is_listed = true;
+	}
+	return 0;
+}
+
+/* --rename confirms all such rows at once, so a refusal shows each of them. */
+static int rows_check_ids(const struct class_list *list, struct props *stored,
+			  const struct run *run, struct student **students, struct err *err)
+{
+	const char *title = list->key->title, *other_student = NULL;
+
+	for (unsigned row = 0; row < list->count; row++) {
+		const struct student *student = students[row];
+		const char *id = student ? student_cell(stored, student, list->key) : NULL;
+		const long long line = list->lines[row];
+
+		if (!id)
+			continue;
+		if (!key_equals(id, list->key->cells[row])) {
+			output_note(run, "line %lld: %s, %s, is enrolled with the '%s' %s, not %s",
+				    line, student->name, list->email->cells[row], title, id,
+				    list->key->cells[row]);
+			if (!other_student)
+				other_student = "write another address";
+		} else if (row_reuses_id(list, row, stored, student)) {
+			output_note(run, "line %lld: the '%s' %s belongs to %s, %s, not to %s, %s",
+				    line, title, id, student->name,
+				    student_cell(stored, student, list->email),
+				    list->names.cells[row], list->email->cells[row]);
+			other_student = "write an unused id, or name the column of addresses with "
+					"--key-column";
+		}
+	}
+	if (!other_student)
+		return 0;
+	return err_set(err, E_MALFORMED,
+		       "the list's '%s' contradicts enrolled students: for another student, %s, "
+		       "and if all of them are the same people, add --rename",
+		       title, other_student);
+}
+
 /* --rename confirms all new names at once, so a refusal shows each of them. */
 static int rows_check(const struct class_list *list, struct props *stored, const struct run *run,
 		      struct student **students, struct err *err)
@@ -304,11 +404,16 @@ int class_key_match(struct class_list *list, struct class_roster *roster, struct
 	if (!list->key)
 		rc = key_find(list, a, list->is_numbered ? "" : key_of_class(a, roster, stored),
 			      err);
-	if (rc == 0 && list->renames && !class_key_has_users(list))
-		rc = err_set(err, E_USAGE, "--rename needs --key-column " USER_TITLE);
+	if (rc == 0 && list->renames && !class_key_has_users(list) && !key_is_id(list))
+		rc = err_set(err, E_USAGE,
+			     "--rename needs a key column of ids, or --key-column " USER_TITLE);
 	if (rc == 0)
 		rc = class_key_check(list, a, err);
 	if (rc == 0)
 		rc = rows_match(list, roster, stored, students, err);
+	if (rc == 0 && key_is_id(list))
+		rc = rows_match_new_ids(list, roster, stored, students, err);
+	if (rc == 0 && key_is_id(list) && !list->renames)
+		rc = rows_check_ids(list, stored, run, students, err);
 	return rc < 0 || trusts_names ? rc : rows_check(list, stored, run, students, err);
 }

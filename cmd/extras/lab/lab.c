@@ -44,7 +44,7 @@ static const struct opt up_opts[] = {
 	 .needs = "students",
 	 .help = "The title or number of the column that identifies a student from now on."},
 	{"rename", OPT_FLAG, AT(renames), .flags = OPT_OWN, .needs = "students",
-	 .help = "Accept new names for the users in the column 'kavka': they are the same people."},
+	 .help = "Accept rows that contradict enrolled students: they are the same people."},
 	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN, .needs = "students",
 	 .help = "Show who would be enrolled, without starting or changing the lab."},
 	{"listen", OPT_STRING, AT(listen), .arg = "host", .flags = OPT_OWN,
