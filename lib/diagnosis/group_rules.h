@@ -4,6 +4,9 @@
 
 #include "diagnosis/group_facts.h"
 
+/* A broker's clock is read once for each turn of its loop, in whole milliseconds. */
+#define CLOCK_SLACK_MS 100
+
 /* The quota that explains the pace of this assignee; NULL: none. */
 const struct fetch_quota *assignee_quota(const struct facts *facts, const struct assignee *a);
 

@@ -168,6 +168,40 @@ static bool crash_is_at_commit(const struct group_input *in)
 		       in->at.committed - SINGLE_COMMITS_MIN;
 }
 
+/* Whether the coordinator has recorded that the member itself asked to leave. */
+static bool membership_ended_cleanly(const struct broker_facts *b, const struct membership *m)
+{
+	for (int32_t i = 0; i < b->activity.rebalances_count; i++) {
+		const struct node_activity_event *e = &b->activity.rebalances[i];
+
+		if (e->kind == activity_kind_of(TRIGGER_LEFT) &&
+		    resource_is(&e->resource, ACL_GROUP, b->group) &&
+		    sender_is(&e->sender, m->client_id, m->host) &&
+		    b->read_ms - e->age_ms + CLOCK_SLACK_MS >= m->joined_ms &&
+		    b->asked_ms - e->age_ms - CLOCK_SLACK_MS <= m->left_ms)
+			return true;
+	}
+	return false;
+}
+
+/* How many of the `count` brief memberships from `last` on ended without a farewell. A service that
+ * closes its consumer as it crashes is still stuck, but the tests of a finished run just end. */
+static int64_t unclean_exit_count(const struct broker_facts *b, const struct membership *last,
+				  int64_t count)
+{
+	int64_t unclean_count = 0;
+
+	if (!b || !b->is_complete || b->activity.rebalances_coverage.dropped > 0)
+		return 0;
+	for (const struct membership *m = last; m && count > 0; m = m->older) {
+		if (m->left_ms == 0 || !membership_is_brief(m))
+			continue;
+		unclean_count += !membership_ended_cleanly(b, m);
+		count--;
+	}
+	return unclean_count;
+}
+
 void rule_crash_loop(const struct facts *facts, struct finding *f)
 {
 	const struct group_facts *g = facts->group;
@@ -182,7 +216,8 @@ void rule_crash_loop(const struct facts *facts, struct finding *f)
 	int64_t offset = in->unread->first_offset;
 	int64_t unchanged_ms = g->timeline.to_ms - group_input_moved_ms(g, in);
 
-	if (facts->review && count < REVIEW_CRASH_COUNT_MIN)
+	if (facts->review &&
+	    unclean_exit_count(facts->broker, last, count) < REVIEW_CRASH_COUNT_MIN)
 		return;
 
 	const char *partition = cite_input(f, in);

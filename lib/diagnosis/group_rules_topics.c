@@ -16,8 +16,6 @@
 #define SKIPPED_RECORDS_MIN 100
 #define FIRST_COMMIT_MS_MAX (5 * MINUTE_MS)
 #define REWINDS_HARMFUL_MIN 3
-/* A broker's clock is read once for each turn of its loop, in whole milliseconds. */
-#define CLOCK_SLACK_MS 100
 
 /* Only then does the view have all subscriptions and assignments. */
 static bool group_is_comparable(const struct group_facts *g)

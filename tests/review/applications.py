@@ -197,6 +197,19 @@ def no_commit(is_flawed):
         client.close()
 
 
+def rereading_tests(_):
+    """One test commits, and the later ones read on without a commit."""
+    write(producer(), "orders", 1)
+    client = consumer("orders")
+    client.commit(next(read(client, 1)), asynchronous=False)
+    client.close()
+    write(producer(), "orders", 5)
+    for _ in range(3):
+        client = consumer("orders")
+        list(read(client, 5))
+        client.close()
+
+
 def no_leave(is_flawed):
     """A static member."""
     write(producer(), "orders", 1)

@@ -77,6 +77,11 @@ def test_slow_idle_members_were_not_evicted(tmp_path):
     check(tmp_path, application("slow_idle"), "correct")
 
 
+def test_members_that_close_did_not_crash():
+    done = run("--doctor-strict", "--", *application("rereading_tests"))
+    assert done.returncode == 0, done.stderr
+
+
 def test_slow_members_that_close_were_not_evicted(tmp_path):
     check(tmp_path, application("slow_close"), "flawed", ("INFO", "no-commit", "call commit()"))
 

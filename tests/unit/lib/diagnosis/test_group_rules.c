@@ -3,6 +3,7 @@
 
 #include "diagnosis/broker_facts.h"
 #include "diagnosis/group_rules.h"
+#include "diagnosis/review_rules.h"
 #include "wire/history.h"
 
 #define NOW_MS 1800000000000
@@ -162,6 +163,44 @@ static void a_crash_loop_is_not_a_deployment(void **state UNUSED)
 		join("b", s, s - 2);
 	assert_string_equal(advice_text(expect("crash-loop ").command),
 			    "kavka consumer --topic t -p 1 -o 33600 -n 500 -e --json");
+}
+
+static bool review_finds(rule_fn *judge)
+{
+	const struct review_facts review = {.activity = &broker.activity};
+	const struct facts facts = {
+		.now_ms = NOW_MS, .group = &g, .broker = &broker, .review = &review};
+	struct finding f = {.arena = &arena};
+
+	judge(&facts, &f);
+	return f.message != NULL;
+}
+
+static void a_review_calls_no_clean_exit_a_crash(void **state UNUSED)
+{
+	struct node_activity_event leaves[4];
+
+	play(1, stopped);
+	for (int i = 0; i < 4; i++) {
+		const struct membership *m = join("b", 200 - 50 * i, 198 - 50 * i);
+
+		leaves[i] = (struct node_activity_event){
+			.age_ms = NOW_MS - m->left_ms,
+			.kind = activity_kind_of(TRIGGER_LEFT),
+			.resource = {ACL_GROUP, STR_LIT("g")},
+			.sender = {.host = STR_LIT("h"), .client_id = STR_LIT("b")}};
+	}
+	expect("crash-loop ");
+	/* The broker does not report how members leave. */
+	assert_false(review_finds(rule_crash_loop));
+	broker.is_complete = true;
+	broker.asked_ms = broker.read_ms = NOW_MS;
+	broker.activity.rebalances = leaves;
+	for (int32_t clean = 0; clean <= 4; clean++) {
+		broker.activity.rebalances_count = clean;
+		assert_int_equal(review_finds(rule_crash_loop), clean <= 1);
+	}
+	expect("crash-loop ");
 }
 
 static void only_an_identified_record_is_skipped(void **state UNUSED)
@@ -885,6 +924,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_crash_loop_is_not_a_deployment),
+		TEST(a_review_calls_no_clean_exit_a_crash),
 		TEST(only_an_identified_record_is_skipped),
 		TEST(a_stuck_member_is_not_one_that_commits_rarely),
 		TEST(a_stuck_member_is_not_one_that_restarts_or_drains),
