@@ -44,6 +44,32 @@ SECURE=state/kavka/labs/lab/secure
 	sheet_is "ann=0! ben=2! cat=0!" hw --final
 }
 
+@test "grades: an extension only adds to the frozen steps, and reopening the whole sheet regrades" {
+	local topic
+
+	class_of ann ben
+	joins ann
+	for topic in a b; do
+		step "topics list" "1 line with ^{prefix}$topic$"
+	done | assign hw
+	kavka topics create ann.a --wait
+	sheet_is "ann=1! ben=0!" hw --final
+	kavka topics delete ann.a --wait
+	kavka lab grade hw ann --reopen
+	sheet_is "ann=1 ben=0!" hw
+	err ""
+	sheet_is "ann=0" hw ann --step 1
+	kavka topics create ann.b --wait
+	[ "$(as ann lab grade hw --json | jq .passed)" = 2 ]
+	sheet_is "ann=2!" hw ann --final
+	kavka lab grade hw ann --reopen
+	sheet_is "ann=2" hw ann
+	kavka lab grade hw --reopen
+	sheet_is "ben=0!" hw ben --final
+	sheet_is "ann=1 ben=0!" hw
+	[ "$(as ann lab grade hw --json | jq .passed)" = 1 ]
+}
+
 @test "grades: freezing a grade keeps its recorded passes" {
 	class_of ann ben
 	{ ham_steps t; step "topics list" "1 line with {prefix}gone" "evidence: transient"; } | assign hw

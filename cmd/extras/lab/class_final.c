@@ -5,7 +5,9 @@
  * It needs neither the lesson nor the cluster to be read. Each student has a time and steps of
  * their own, because one may get an extension, or enrol later. Such a student is graded by the
  * text that the lesson had at the first freeze, which is kept in a second file since 0.9.0.
- * Reopened grades move to files of the same form, which therefore show who has an extension. */
+ * Reopened grades move to files of the same form, which therefore show who has an extension.
+ * Since 1.1, one more such file has the grades that extensions add to. Reopening the whole sheet
+ * deletes it. */
 #include "cmd/extras/lab/class_grade.h"
 #include "cmd/extras/lab/secure.h"
 
@@ -19,6 +21,7 @@
 #include <unistd.h>
 
 #define REOPENED_SUFFIX ".reopened"
+#define EXTENDED_SUFFIX ".extended"
 
 static int finals_read_source(struct finals *f, struct err *err)
 {
@@ -33,11 +36,29 @@ static int finals_read_source(struct finals *f, struct err *err)
 	return 0;
 }
 
+/* A missing file is an empty object. */
+static int finals_read(const char *path, json_t **by_user, struct err *err)
+{
+	json_error_t why;
+
+	if (access(path, R_OK) < 0) {
+		if (errno != ENOENT)
+			return err_sys(err, -errno, "%s", path);
+		*by_user = json_object();
+		return 0;
+	}
+	*by_user = json_load_file(path, 0, &why);
+	if (!*by_user)
+		return err_set(err, E_MALFORMED, "%s:%d: %s", path, why.line, why.text);
+	if (!json_is_object(*by_user))
+		return err_set(err, E_MALFORMED, "%s: expected an object", path);
+	return 0;
+}
+
 int finals_open(struct finals *f, const struct lab *lab, const char *lesson, struct err *err)
 {
 	const char *stem = arena_printf(lab->arena, "%s/" CLASS_FINAL_DIR "/%s", lab->dir,
 					class_graded_name(lab->arena, lesson));
-	json_error_t why;
 	int rc;
 
 	*f = (struct finals){
@@ -45,27 +66,18 @@ int finals_open(struct finals *f, const struct lab *lab, const char *lesson, str
 		.lesson = lesson,
 		.path = arena_printf(lab->arena, "%s" CLASS_FINAL_SUFFIX, stem),
 		.source_path = arena_printf(lab->arena, "%s.txt", stem),
+		.extended_path = arena_printf(lab->arena, "%s" EXTENDED_SUFFIX, stem),
 	};
 	rc = finals_read_source(f, err);
-	if (rc < 0)
-		return rc;
-	if (access(f->path, R_OK) < 0) {
-		if (errno != ENOENT)
-			return err_sys(err, -errno, "%s", f->path);
-		f->by_user = json_object();
-		return 0;
-	}
-	f->by_user = json_load_file(f->path, 0, &why);
-	if (!f->by_user)
-		return err_set(err, E_MALFORMED, "%s:%d: %s", f->path, why.line, why.text);
-	if (!json_is_object(f->by_user))
-		return err_set(err, E_MALFORMED, "%s: expected an object", f->path);
-	return 0;
+	if (rc == 0)
+		rc = finals_read(f->path, &f->by_user, err);
+	return rc < 0 ? rc : finals_read(f->extended_path, &f->extended, err);
 }
 
 void finals_close(struct finals *f)
 {
 	json_decref(f->by_user);
+	json_decref(f->extended);
 }
 
 static const char *member_text(struct arena *a, const json_t *object, const char *key)
@@ -117,6 +129,23 @@ int finals_get(const struct finals *f, const struct student *student, struct gra
 	return 0;
 }
 
+int finals_extended_passes(const struct finals *f, const char *user, const char **passes,
+			   struct err *err)
+{
+	const json_t *json = json_object_get(f->extended, user);
+	struct arena *a = f->lab->arena;
+	struct grade grade = {0};
+
+	*passes = "";
+	if (json && !grade_decode(&grade, a, json))
+		return err_set(err, E_MALFORMED, "%s: the grade of %s is invalid", f->extended_path,
+			       user);
+	for (unsigned i = 0; i < grade.step_count; i++)
+		if (grade.results[i] == STEP_PASSED)
+			*passes = class_record_append(a, *passes, grade.records[i]);
+	return 0;
+}
+
 const char *finals_first_time(const struct finals *f)
 {
 	const char *first = NULL;
@@ -139,16 +168,14 @@ static bool finals_are_open(const struct finals *f)
 
 static int extensions_read(const char *path, struct grade *grades, size_t count, struct err *err)
 {
-	json_error_t why;
-	json_t *by_user = json_load_file(path, 0, &why);
+	json_t *by_user = NULL;
+	const int rc = finals_read(path, &by_user, err);
 
-	if (!by_user)
-		return err_set(err, E_MALFORMED, "%s:%d: %s", path, why.line, why.text);
 	for (struct grade *grade = grades; grade < grades + count; grade++)
 		if (!grade->final_at && json_object_get(by_user, grade->student->user))
 			grade->is_extended = true;
 	json_decref(by_user);
-	return 0;
+	return rc;
 }
 
 int finals_find_extensions(const struct finals *f, struct grade *grades, size_t count,
@@ -244,10 +271,16 @@ int finals_reopen(struct finals *f, const struct class_roster *roster, bool is_w
 	if (json_object_size(kept) > 0) {
 		*kept_path = class_record_new_path(f->lab->arena, f->path, REOPENED_SUFFIX);
 		rc = finals_write(*kept_path, kept, err);
-	} else if (!is_whole || !f->source) {
+	} else if (!is_whole || (!f->source && json_object_size(f->extended) == 0)) {
 		rc = err_set(err, E_NOT_FOUND, "none of these grades of %s is final", f->lesson);
 	}
+	if (is_whole)
+		json_object_clear(f->extended);
+	else
+		json_object_update(f->extended, kept);
 	json_decref(kept);
+	if (rc == 0)
+		rc = finals_write(f->extended_path, f->extended, err);
 	if (rc == 0)
 		rc = finals_write(f->path, f->by_user, err);
 	if (rc < 0 || !is_whole)

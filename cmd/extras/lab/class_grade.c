@@ -1,9 +1,10 @@
 /* Runs a lesson's checks for a student, on the teacher's machine or as the student's preview.
  *
- * A step passes if the cluster shows it now, or a release before 1.0 recorded that it did
- * (class_record.c): nothing that a student reports is read. Checks run with the student's
- * credentials, so they see what the student sees and can do no more, and only those run that cannot
- * change the student's work. A recorded pass is checked again, to report it if it no longer holds.
+ * A step passes if the cluster shows it now, if it was frozen as passed before an extension
+ * (class_final.c), or if a release before 1.0 recorded a pass (class_record.c): nothing that a
+ * student reports is read. Checks run with the student's credentials, so they see what the student
+ * sees and can do no more, and only those run that cannot change the student's work. An earlier
+ * pass is checked again, to report it if it no longer holds.
  *
  * A step that leaves no lasting evidence is not graded; see step_exemption(). A step whose checks
  * only require that something is absent would pass for a student who has done nothing, so it also

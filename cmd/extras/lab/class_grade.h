@@ -7,7 +7,8 @@
  *	class_report.c	tables, JSON, CSV and notes
  *
  * A grade is frozen, or else it is what --final would freeze now: looking records nothing. That is
- * the present state, and the passes that releases before 1.0 recorded. */
+ * the present state, the passes that were frozen before an extension, and those that releases
+ * before 1.0 recorded. */
 #ifndef KAVKA_CMD_LAB_CLASS_GRADE_H
 #define KAVKA_CMD_LAB_CLASS_GRADE_H
 
@@ -79,6 +80,8 @@ struct finals {
 	const char *lesson, *path;
 	json_t *by_user;
 	const char *source_path, *source; /* the lesson's text at the first freeze; NULL: unknown */
+	const char *extended_path;
+	json_t *extended; /* by user: the final grade before the last extension */
 };
 
 /* The lesson need not have any. Close them also after an error. E_MALFORMED, -errno. */
@@ -88,6 +91,10 @@ void finals_close(struct finals *f);
 /* If the student has no final grade, `out` has no steps and no `final_at`. E_MALFORMED. */
 MUST_USE int finals_get(const struct finals *f, const struct student *student, struct grade *out,
 			struct err *err);
+/* The steps that the student had passed before an extension, as class_record_passes() lists them.
+ * E_MALFORMED. */
+MUST_USE int finals_extended_passes(const struct finals *f, const char *user, const char **passes,
+				    struct err *err);
 /* The time of the earliest final grade, or NULL. */
 const char *finals_first_time(const struct finals *f);
 /* Sets `is_extended` of the grades that were reopened, unless the whole sheet is open. */
@@ -97,8 +104,9 @@ MUST_USE int finals_find_extensions(const struct finals *f, struct grade *grades
  * error none. The first freeze stores `source`, the text that they were graded by. */
 MUST_USE int finals_freeze(struct finals *f, struct grade *grades, size_t count, const char *source,
 			   const char *now, struct err *err);
-/* Moves these students' grades to a new file, `kept_path`. With `is_whole`, it also discards the
- * lesson's text; `kept_path` is NULL if only that was left. E_NOT_FOUND: nothing is final. */
+/* Moves these students' grades to a new file, `kept_path`. Their passes keep counting, but
+ * `is_whole` discards all such passes and the lesson's text; `kept_path` is NULL if only those were
+ * left. E_NOT_FOUND: nothing is final. */
 MUST_USE int finals_reopen(struct finals *f, const struct class_roster *roster, bool is_whole,
 			   const char **kept_path, struct err *err);
 

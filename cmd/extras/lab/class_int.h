@@ -170,6 +170,8 @@ MUST_USE int class_record_read(const struct lab *view, const char *name, const c
 MUST_USE int class_record_passes(const struct lab *lab, const char *user, const char *lesson,
 				 const char **passes, struct err *err);
 bool class_record_is_among(const char *passes, const char *name);
+/* Those passes, and the one with that class_record_name(). */
+const char *class_record_append(struct arena *a, const char *passes, const char *name);
 /* Append the lesson of each of a student's passes, and each lesson with final grades. */
 MUST_USE int class_record_list_passes(const struct lab *lab, const char *user,
 				      struct class_lessons *lessons, struct err *err);
@@ -287,7 +289,7 @@ MUST_USE int class_sheet_salvage(struct run *run, const struct lab *lab, struct 
 
 struct student {
 	const char *user, *password, *name;
-	/* In a preview: class_record_passes() of the lesson, or NULL. */
+	/* Passes that count in the lesson being graded, as class_record_passes() lists them. */
 	const char *passes;
 	bool is_removed; /* only grading knows the password */
 	bool is_listed;  /* matched with a row of the list that is being enrolled */

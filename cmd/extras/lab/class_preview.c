@@ -2,8 +2,8 @@
  *
  * Final grades are on the teacher's machine. Each student gets a copy of their own, which grading
  * never reads, as notes of the form LESSON=TIME RESULTS, with the first letter of each step's
- * result, or else LESSON=open PASSES, with those that releases before 1.0 recorded. A final grade
- * counts only while the lesson is published as frozen. */
+ * result, or else LESSON=open PASSES, with those that releases before 1.0 recorded and those from
+ * before an extension. A final grade counts only while the lesson is published as frozen. */
 #include "base/warning.h"
 #include "cmd/extras/lab/class_grade.h"
 
@@ -56,7 +56,8 @@ static int note_publish(struct client *client, const struct finals *f,
 			const struct student *student, struct err *err)
 {
 	struct arena *a = f->lab->arena;
-	const char *lesson = class_graded_name(a, f->lesson), *passes = "", *note, *old;
+	const char *lesson = class_graded_name(a, f->lesson), *note, *old;
+	const char *passes = "", *extended = "";
 	struct props notes;
 	struct grade grade;
 	int rc = finals_get(f, student, &grade, err);
@@ -64,6 +65,9 @@ static int note_publish(struct client *client, const struct finals *f,
 	props_init(&notes);
 	if (rc == 0)
 		rc = class_record_passes(f->lab, student->user, lesson, &passes, err);
+	if (rc == 0)
+		rc = finals_extended_passes(f, student->user, &extended, err);
+	passes = arena_printf(a, "%s%s", passes, extended);
 	if (rc == 0)
 		rc = class_notes_fetch(client, a, student->user, FINAL_NOTES, &notes, err);
 	old = props_get(&notes, lesson);

@@ -258,6 +258,14 @@ bool class_record_is_among(const char *passes, const char *name)
 	return word_in(passes, id, strcspn(id, "."));
 }
 
+const char *class_record_append(struct arena *a, const char *passes, const char *name)
+{
+	const char *dot = strchr(name, '.');
+
+	return dot ? arena_printf(a, "%s %.*s", passes, (int)strcspn(dot + 1, "."), dot + 1)
+		   : passes;
+}
+
 int class_record_list_passes(const struct lab *lab, const char *user, struct class_lessons *lessons,
 			     struct err *err)
 {

@@ -42,7 +42,7 @@ static bool step_may_be_late(const struct grade *grade, unsigned step)
 
 static bool step_is_outdated(const struct grade *grade, unsigned step)
 {
-	return !grade->final_at && grade->results[step] == STEP_PASSED &&
+	return !grade->final_at && grade->passed_at[step] && grade->results[step] == STEP_PASSED &&
 	       grade->current[step] == STEP_FAILED;
 }
 

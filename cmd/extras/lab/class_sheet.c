@@ -228,12 +228,13 @@ static int grade_from_records(struct grade *grade, const struct finals *finals,
 
 /* Appends the student's grade, if there is one. A gradebook always gets one. */
 static int sheet_add_student(struct sheet *s, const struct rubric *rubric,
-			     const struct finals *finals, const struct student *student,
-			     struct err *err)
+			     const struct finals *finals, struct student *student, struct err *err)
 {
 	struct grade *grade = &s->grades[s->count];
 	int rc = finals_get(finals, student, grade, err);
 
+	if (rc == 0)
+		rc = finals_extended_passes(finals, student->user, &student->passes, err);
 	if (rc < 0)
 		return rc;
 	if (grade->final_at && !s->args->step) {
