@@ -186,6 +186,27 @@ SECURE=state/kavka/labs/lab/secure
 	run -5 kavka lab assign --remove topics
 }
 
+@test "class: lessons come in the order of their assignment" {
+	assigned() { as ann lab lesson --list --json | jq -r 'select(.assigned).lesson' | xargs; }
+	class_of ann
+	joins ann
+	ham_steps t | assign week1
+	kavka lab assign topics
+	ham_steps t | assign bonus
+	kavka lab assign keys
+	ham_steps u | assign week1
+	kavka lab assign topics
+	[ "$(assigned)" = "week1 topics bonus keys" ]
+	[ "$(as ann lab lesson --json | jq -r .lesson)" = week1 ]
+	[ "$(as ann lab lesson --list | grep -c '^keys ')" = 1 ]
+	# What compaction leaves has the same order.
+	run -0 kavka consumer _assignments --from-beginning --exit --quiet --format '%k\n'
+	[ "$(grep -c '\.assigned$' <<<"$output")" = 4 ]
+	kavka lab assign --remove week1
+	kavka lab assign week1.txt
+	[ "$(assigned)" = "topics bonus keys week1" ]
+}
+
 @test "grades: an export warns of a shared id, but not of a shared section or placeholder" {
 	class_of 'Name,ID number,Section' Ana,1041,A1 Tom,n/a,A1 Eva,n/a,A1
 	run -0 --separate-stderr kavka lab grade topics --output csv --quiet

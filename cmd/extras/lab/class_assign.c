@@ -4,7 +4,8 @@
  * value. Everybody may read it, and only the administrator may write it. Teacher and students keep
  * a copy in a file, so that lessons still open while the cluster is broken on purpose.
  *
- * A key with a period, which is no valid name, is a notice: LESSON.KIND.
+ * A key with a period, which is no valid name, is a notice: LESSON.KIND. That of an assignment is
+ * written only once, so that these stay in order through updates and compaction.
  *
  * A student's machine trusts an assignment no more than a lesson file: it is never more than input
  * to lesson_parse(), and its name is never a path. */
@@ -12,7 +13,6 @@
 #include "cmd/extras/lab/class_grade.h"
 #include "cmd/extras/lab/secure.h"
 
-#include "base/order.h"
 #include "base/text_file.h"
 #include "base/text_list.h"
 #include "base/warning.h"
@@ -31,7 +31,7 @@
 #define ASSIGNMENTS_MAX 100
 #define ASSIGNMENT_BYTES_MAX (256 << 10)
 #define ASSIGNMENT_NAME_LEN_MAX 40
-#define NOTICE_ASSIGNED ".assigned" /* the time, for a built-in lesson */
+#define NOTICE_ASSIGNED ".assigned" /* the time; for a file only since 1.1 */
 #define NOTICE_FROZEN ".frozen"     /* the time */
 #define NOTICE_FROZEN_TEXT ".frozen-text"
 
@@ -110,18 +110,22 @@ struct class_lessons class_assigned_names(const struct lab *lab)
 	notices_read(lab, &notices);
 	names.cap = (unsigned)(assignments.count + notices.count + 1);
 	names.items = arena_array(a, names.cap, sizeof(*names.items));
-	for (size_t i = 0; i < assignments.count; i++)
-		names.items[names.count++] = arena_strdup(a, assignments.items[i].key);
+	for (size_t i = 0; i < assignments.count; i++) {
+		const char *name = assignments.items[i].key;
+
+		if (!props_get(&notices, arena_printf(a, "%s" NOTICE_ASSIGNED, name)))
+			names.items[names.count++] = arena_strdup(a, name);
+	}
 	for (size_t i = 0; i < notices.count; i++) {
 		const char *key = notices.items[i].key;
 		const char *name = arena_strndup(a, key, strcspn(key, "."));
 
-		if (strcmp(key + strlen(name), NOTICE_ASSIGNED) == 0 && lesson_is_built_in(a, name))
+		if (strcmp(key + strlen(name), NOTICE_ASSIGNED) == 0 &&
+		    (props_get(&assignments, name) || lesson_is_built_in(a, name)))
 			names.items[names.count++] = name;
 	}
 	props_fini(&notices);
 	props_fini(&assignments);
-	qsort((void *)names.items, names.count, sizeof(*names.items), text_order);
 	return names;
 }
 
@@ -513,10 +517,10 @@ static int assign_publish(struct run *run, const struct lab *lab, const char *wo
 		output_say("would %s %s\n", is_update ? "update" : "assign", name);
 		return 0;
 	}
-	if (is_built_in)
-		rc = topic_write(lab, notice_key(lab, name, NOTICE_ASSIGNED),
-				 class_record_now(lab->arena), err);
-	else
+	rc = class_assigned_fetch(lab, CLASS_ADMIN_TIMEOUT_MS, err);
+	if (rc == 0 && !is_update && !notice_get(lab, name, NOTICE_ASSIGNED))
+		rc = notice_set(lab, name, NOTICE_ASSIGNED, class_record_now(lab->arena), err);
+	if (rc == 0 && !is_built_in)
 		rc = topic_write(lab, name, lesson.source, err);
 	if (rc < 0)
 		return rc;
@@ -537,20 +541,21 @@ static int assign_publish(struct run *run, const struct lab *lab, const char *wo
 
 static int assign_withdraw(const struct lab *lab, const char *name, struct err *err)
 {
+	const struct class_lessons assigned = class_assigned_names(lab);
 	const char *text = class_assigned_text(lab, name);
-	int rc;
+	int rc = 0;
 
-	if (text) {
-		rc = class_record_keep_lesson(lab, name, text, err);
-		if (rc == 0)
-			rc = topic_write(lab, name, NULL, err);
-	} else if (notice_get(lab, name, NOTICE_ASSIGNED)) {
-		rc = topic_write(lab, notice_key(lab, name, NOTICE_ASSIGNED), NULL, err);
-	} else {
+	if (!class_lessons_have(&assigned, name)) {
 		err_set(err, E_NOT_FOUND, "lesson '%s' is not assigned", name);
 		err_advise(err, "list them", "lab lesson --list");
 		return E_NOT_FOUND;
 	}
+	if (text)
+		rc = class_record_keep_lesson(lab, name, text, err);
+	if (rc == 0 && text)
+		rc = topic_write(lab, name, NULL, err);
+	if (rc == 0)
+		rc = notice_set(lab, name, NOTICE_ASSIGNED, NULL, err);
 	if (rc == 0)
 		output_say("withdrew %s\n", name);
 	return rc;

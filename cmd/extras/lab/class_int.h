@@ -256,8 +256,8 @@ void class_limits_warn(const struct run *run, const struct lab *lab);
 const char *class_graded_name(struct arena *a, const char *lesson);
 /* Replaces the local copy of the assigned lessons with those in the cluster. */
 MUST_USE int class_assigned_fetch(const struct lab *lab, int64_t timeout_ms, struct err *err);
-/* From the local copy: the names in order, and the text of a lesson (NULL: it is built in, or not
- * assigned). */
+/* From the local copy: the names in the order of their assignment, and the text of a lesson (NULL:
+ * it is built in, or not assigned). */
 struct class_lessons class_assigned_names(const struct lab *lab);
 const char *class_assigned_text(const struct lab *lab, const char *name);
 /* When the lesson was first frozen, and its text of that time if it has changed since; or NULL. */

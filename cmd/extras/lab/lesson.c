@@ -5,7 +5,6 @@
 #include "cmd/extras/lab/secure.h"
 
 #include "base/near.h"
-#include "base/order.h"
 #include "base/props.h"
 #include "base/text_file.h"
 #include "output/json_out.h"
@@ -104,7 +103,7 @@ int lesson_read_all(struct lesson **out, unsigned *count, const struct lab *lab,
 	for (const struct embedded_file *f = lesson_files; f->path && rc == 0; f++) {
 		const char *name = brought_name(lab->arena, f);
 
-		if (!bsearch(&name, assigned.items, assigned.count, sizeof(name), text_order))
+		if (!class_lessons_have(&assigned, name))
 			rc = brought_read(&(*out)[(*count)++], lab->arena, f, lab->student, err);
 	}
 	return rc;
