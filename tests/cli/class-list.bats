@@ -200,37 +200,46 @@ refused()
 	previews .user ann
 }
 
-@test "class list: titles, headings and footers are skipped and named" {
+@test "class list: titles above the header are skipped, and headings and footers are refused" {
 	local row
 
+	list 'Class 5B' 'First name,Last name,ID' Ann,Lee,1001 'First name,Last name,ID' Sum,Wong,1002
+	previews .user "annlee sumwong"
+	err_has "line 1 is not enrolled: Class 5B"
+	err_has "line 4 is not enrolled"
 	for row in Total,,2 ',,Total: 2' 'Overall average,,71.5 %' Součet,,2 'Printed on Monday' \
 		'Printed on,Monday,2027-01-05' 'Teacher:,Dr Ek' 'Page 1 of 2,Hill School' 'Average,,B+' \
-		'Group B,,' 'First name,Last name,ID'; do
-		list 'Class 5B' 'First name,Last name,ID' Ann,Lee,1001 "$row" Sum,Wong,1002
-		previews .user "annlee sumwong"
-		err_has "line 1 is not enrolled: Class 5B"
-		err_has "line 4 is not enrolled"
+		'Group B,,'; do
+		list 'First name,Last name,ID' "$row" Ann,Lee,1001 "$row"
+		refused "line 2 looks like a heading or footer: delete it"
+		err_has "line 4 looks like a heading or footer"
 	done
 	list Name,Note Ann Ben,late
 	previews .user "ann ben"
-	list 'Last name,First name,ID' Page,Al,1 Date,Jo,2 Class,Bo,3 '' 'Hill School,Spring term'
+	list ID,Name 1,Ann Total,1
+	refused "line 3 looks like a heading or footer"
+	list Name,Note Ann,late ,absent
+	refused "line 3 has no name"
+	list 'Last name,First name,ID' Page,Al,1 Date,Jo,2 Class,Bo,3
 	previews .user,.id "pageal:1 datejo:2 classbo:3"
-	err_has "line 6 is not enrolled: Hill School Spring term"
-	err_has "identified by 'ID'"
+	printf '\r\nHill School,Spring term\r\n' >>list.csv
+	refused "line 6 looks like a heading or footer"
 	list Name,ID,Note Ann,1 '' Ben,,late Cy,3
 	previews .user "ann ben cy"
+	[ ! -e state ]
 }
 
-@test "class list: a single column may have a title and headings, and no header" {
+@test "class list: in a single column, a title needs a header below it" {
 	local title
 
 	for title in 'CS 101' 'Class list' 'Tuesday:' $'Distributed Systems\r\n'; do
 		list "$title" 'Ann Lee' 'Al Page'
+		refused "line 1 looks like a heading"
+		list "$title" Name 'Ann Lee' 'Al Page'
 		previews .user "annlee alpage"
-		err_has "line 1 is not enrolled"
 	done
 	list 'Group A' Ann 'Group B' Ben
-	previews .user "ann ben"
+	refused "line 3 looks like a heading"
 	list 'Group 1' 'Group 2' Tutor
 	previews .user "group1 group2 tutor"
 	list Ann '' Ben '' Cy

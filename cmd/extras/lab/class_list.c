@@ -1,12 +1,12 @@
 /* A class list: numbered students, or a table as a spreadsheet saves it.
  *
  * What a column holds is known from its title or from an option, never from its cells. Where that
- * leaves the name or the address unclear, the list is refused. */
+ * leaves the name or the address unclear, the list is refused. So is a list with a row that looks
+ * like a heading or a footer: what cells look like never decides who is left out. */
 #include "cmd/extras/lab/class_int.h"
 
 #include "base/text_file.h"
 #include "base/text_list.h"
-#include "base/warning.h"
 #include "format/csv_reader.h"
 
 #include <stdlib.h>
@@ -368,7 +368,7 @@ static void table_note_columns(const struct table *t)
 	output_note(t->run, "%s", parts.text);
 }
 
-/* ---- Students -------------------------------------------------------------------------------- */
+/* ---- Rows that are no students --------------------------------------------------------------- */
 
 /* The rows between the header and the students in a gradebook that Canvas exports. */
 static bool row_describes_assignments(const struct row *row)
@@ -396,16 +396,32 @@ static bool row_is_test_student(const struct table *t, const struct row *row)
 		strcmp(name, "Student Test") == 0);
 }
 
+/* Removes Canvas's own rows, and copies of the header. */
+static void table_skip_known_rows(struct table *t)
+{
+	const char *header = t->header ? row_join(t->a, t->header, UINT64_MAX) : "";
+	unsigned count = 0;
+
+	for (const struct row *row = t->rows; row < t->rows + t->count; row++) {
+		if (strcmp(row_join(t->a, row, UINT64_MAX), header) == 0 ||
+		    row_describes_assignments(row) || row_is_test_student(t, row))
+			table_note_skipped(t, row);
+		else
+			t->rows[count++] = *row;
+	}
+	t->count = count;
+}
+
+/* ---- Rows that may be no students ------------------------------------------------------------ */
+
 /* "Total,24 students", "Printed on,Monday" */
-static bool row_is_footer(const struct table *t, const struct row *row, bool follows_student)
+static bool row_is_footer(const struct table *t, const struct row *row)
 {
 	const int first = __builtin_ctzll(row->filled);
 
-	if ((t->names & BIT(first) || !(row->filled & t->names)) &&
-	    class_title_is_label(t->a, row->cells[first]))
-		return true;
-	return follows_student && (class_title_is_totals(t->a, row_join(t->a, row, UINT64_MAX)) ||
-				   class_title_is_totals(t->a, row_join(t->a, row, t->names)));
+	return (t->names & BIT(first) && class_title_is_label(t->a, row->cells[first])) ||
+	       class_title_is_totals(t->a, row_join(t->a, row, UINT64_MAX)) ||
+	       class_title_is_totals(t->a, row_join(t->a, row, t->names));
 }
 
 /* Whether a student's row has more than one cell: the name has several parts, or every row with
@@ -428,33 +444,28 @@ static bool row_follows_blank_line(const struct row *row)
 	return row->line > row[-1].line + 1;
 }
 
-/* Any footer: the last rows, if they stand apart and only they lack an id and an address. */
-static void table_drop_trailer(struct table *t)
+/* The first of the last rows, if they stand apart and only they lack an id and an address. */
+static const struct row *table_find_trailer(const struct table *t)
 {
+	const struct row *first = t->rows, *end = t->rows + t->count;
 	const uint64_t ids = t->ids & ~t->names;
-	unsigned count = 0;
 
-	while (count < t->count && t->rows[count].filled & ids)
-		count++;
-	if (count == 0 || count == t->count || !row_follows_blank_line(&t->rows[count]))
-		return;
-	for (unsigned i = count; i < t->count; i++)
-		if (t->rows[i].filled & ids)
-			return;
-	for (unsigned i = count; i < t->count; i++)
-		table_note_skipped(t, &t->rows[i]);
-	t->count = count;
+	while (first < end && first->filled & ids)
+		first++;
+	for (const struct row *row = first; row < end; row++)
+		if (row->filled & ids)
+			return end;
+	return first > t->rows && first < end && row_follows_blank_line(first) ? first : end;
 }
 
 /* Whether the first row of a list without a header differs from all others, as "CS 101" does: only
  * it is followed by a blank line, or has a number as a word. */
 static bool table_has_caption(const struct table *t)
 {
-	const char *first = row_join(t->a, t->rows, UINT64_MAX);
-
-	if (t->header || t->count < 3)
+	if (t->header || t->count < 3 || !is_single(t->filled))
 		return false;
 
+	const char *first = row_join(t->a, t->rows, UINT64_MAX);
 	bool is_apart = row_follows_blank_line(t->rows + 1);
 	bool has_number = strpbrk(first, DIGITS) && strchr(first, ' ');
 
@@ -465,58 +476,49 @@ static bool table_has_caption(const struct table *t)
 	return is_apart || has_number;
 }
 
-/* In a single column, a heading has the shape of a name. If most rows read "Group 1", they are the
- * names of teams. */
-static void table_drop_headings(struct table *t)
+/* In a single column, a heading has the shape of a name. */
+static bool row_is_heading(const struct table *t, const struct row *row)
 {
-	const bool has_caption = table_has_caption(t);
-	bool *is_heading = arena_array(t->a, t->count + 1, sizeof(*is_heading));
-	unsigned heading_count = 0, count = 0;
-
-	for (unsigned i = 0; i < t->count; i++) {
-		is_heading[i] = class_title_is_heading(t->a, row_join(t->a, &t->rows[i], t->names));
-		heading_count += is_heading[i];
-	}
-	for (unsigned i = 0; i < t->count; i++) {
-		if ((i == 0 && has_caption) || (is_heading[i] && 2 * heading_count <= t->count))
-			table_note_skipped(t, &t->rows[i]);
-		else
-			t->rows[count++] = t->rows[i];
-	}
-	t->count = count;
+	return is_single(t->filled) && class_title_is_heading(t->a, row_join(t->a, row, t->names));
 }
 
-/* Removes the headings, footers and repeated headers. */
-static void table_keep_students(struct table *t)
+/* If most rows read "Group 1", they are the names of teams. */
+static bool table_has_teams(const struct table *t)
 {
-	const char *header = t->header ? row_join(t->a, t->header, UINT64_MAX) : "";
 	unsigned count = 0;
 
-	for (const struct row *row = t->rows; row < t->rows + t->count; row++) {
-		const char *text = row_join(t->a, row, UINT64_MAX);
-
-		if (strcmp(text, header) == 0 || row_describes_assignments(row) ||
-		    row_is_test_student(t, row) || row_is_footer(t, row, count > 0) ||
-		    (is_single(row->filled) && !(row->filled & (t->names | t->ids))))
-			table_note_skipped(t, row);
-		else
-			t->rows[count++] = *row;
-	}
-	t->count = count;
-	if (!table_has_full_rows(t))
-		return;
-	count = 0;
-	for (const struct row *row = t->rows; row < t->rows + t->count; row++) {
-		if (is_single(row->filled))
-			warning(WARN_CONSEQUENCE,
-				"line %lld is not enrolled, because it has only one cell, like a "
-				"heading: %s",
-				(long long)row->line, row_join(t->a, row, UINT64_MAX));
-		else
-			t->rows[count++] = *row;
-	}
-	t->count = count;
+	for (const struct row *row = t->rows; row < t->rows + t->count; row++)
+		count += row_is_heading(t, row);
+	return 2 * count > t->count;
 }
+
+static int table_check_rows(const struct table *t, struct err *err)
+{
+	const bool has_caption = table_has_caption(t), has_teams = table_has_teams(t);
+	const bool has_full_rows = table_has_full_rows(t);
+	const struct row *trailer = table_find_trailer(t), *first = NULL;
+
+	for (const struct row *row = t->rows; row < t->rows + t->count; row++) {
+		const bool is_doubtful = (row == t->rows && has_caption) || row >= trailer ||
+					 (has_full_rows && is_single(row->filled)) ||
+					 (!has_teams && row_is_heading(t, row)) ||
+					 row_is_footer(t, row);
+
+		if (is_doubtful && first)
+			output_note(t->run, "line %lld looks like a heading or footer: %s",
+				    (long long)row->line, row_join(t->a, row, UINT64_MAX));
+		else if (is_doubtful)
+			first = row;
+	}
+	if (!first)
+		return 0;
+	return err_set(err, E_MALFORMED,
+		       "line %lld looks like a heading or footer: delete it, or for a student, "
+		       "write the full name and an id or address: %s",
+		       (long long)first->line, row_join(t->a, first, UINT64_MAX));
+}
+
+/* ---- The list -------------------------------------------------------------------------------- */
 
 static int list_take_names(struct class_list *list, const struct table *t, struct err *err)
 {
@@ -588,10 +590,10 @@ static int list_parse(struct class_list *list, struct run *run, const struct lab
 	if (rc != 0)
 		return rc;
 	table_note_columns(&t);
-	if (is_single(t.filled))
-		table_drop_headings(&t);
-	table_drop_trailer(&t);
-	table_keep_students(&t);
+	table_skip_known_rows(&t);
+	rc = table_check_rows(&t, err);
+	if (rc < 0)
+		return rc;
 	list_take_columns(list, &t);
 	return list_take_names(list, &t, err);
 }
