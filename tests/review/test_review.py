@@ -19,6 +19,7 @@ CONFIGS = [
     "--config=transaction.abort.timed.out.transaction.cleanup.interval.ms=200",
 ]
 ENV = os.environ | {"KAVKA": KAVKA}
+LIST = "from a fixed list of mistakes"
 
 # The application, and its finding: the level, the cause, and a part of the text.
 MISTAKES = {
@@ -128,7 +129,8 @@ def test_a_file_that_cannot_be_written_is_named(tmp_path):
 
 def test_the_runs_own_clients_are_not_counted():
     done = run("--doctor", "--registry", "--secure", "--", "echo", "out")
-    assert (done.stdout, done.stderr) == ("out\n", "no warnings; 0 clients wrote 0 records\n")
+    assert done.stdout == "out\n"
+    assert done.stderr == f"no warnings {LIST}; 0 clients wrote 0 records\n"
 
 
 def test_only_strict_changes_the_status_and_only_of_a_success():
@@ -138,7 +140,7 @@ def test_only_strict_changes_the_status_and_only_of_a_success():
     assert run("--doctor-strict", "--", *noted).returncode == 0
     failed = run("--doctor-strict", "--", "sh", "-c", '"$@"; exit 7', "sh", *warned)
     assert failed.returncode == 7
-    assert "1 warning; 1 client wrote" in failed.stderr
+    assert f"1 warning {LIST}; 1 client wrote" in failed.stderr
     assert run("--", *warned).stderr == ""
     assert run("--doctor", "--quiet", "--", *noted).stderr == ""
 
@@ -148,7 +150,7 @@ def test_a_cause_appears_once_with_its_worst_topic():
 a.write(a.producer(), 't$n', $n, timestamp=int(time.time()))"; done"""
     done = run("--doctor", "--", "env", f"PYTHONPATH={HERE}", "sh", "-c", script, sys.executable)
     assert done.stderr.startswith("WARN  t3-0 (and 2 more topics): ")
-    assert done.stderr.endswith("1 warning; 1 client wrote 6 records\n")
+    assert done.stderr.endswith(f"1 warning {LIST}; 1 client wrote 6 records\n")
 
 
 def test_a_group_that_began_at_the_end_is_caught_up_but_a_silent_reader_is_not():
@@ -228,14 +230,22 @@ c.close()"""
 
 def test_refused_records_were_not_written():
     done = run("--doctor", "--", *application("refused", "correct"))
-    assert done.stderr == "no warnings; 1 client wrote 0 records\n"
+    assert done.stderr == f"no warnings {LIST}; 1 client wrote 0 records\n"
+
+
+def test_markers_are_not_counted_as_records():
+    script = """echo one | "$KAVKA" producer orders --transactional-id shop
+"$KAVKA" consumer orders --exit --quiet"""
+    done = run("--doctor", "--", "sh", "-ec", script)
+    assert done.stdout == "one\n"
+    assert done.stderr.endswith(" wrote 1 record\n")
 
 
 def test_a_resent_batch_counts_once():
     script = """"$KAVKA" lab inject Produce --lose-response --quiet
 echo one | "$KAVKA" producer orders 2>/dev/null"""
     done = run("--doctor", "--", "sh", "-ec", script)
-    assert done.stderr == "no warnings; 1 client wrote 1 record\n"
+    assert done.stderr == f"no warnings {LIST}; 1 client wrote 1 record\n"
 
 
 def test_a_fetch_that_outlives_its_connection_reads_nothing():
@@ -254,7 +264,7 @@ a.write(a.producer(), 'orders', 1)"""
 def test_injected_errors_are_no_finding():
     script = '"$KAVKA" lab inject Produce --error MESSAGE_TOO_LARGE --count 5 --quiet; "$@"'
     done = run("--doctor", "--", "sh", "-c", script, "sh", *application("refused"))
-    assert done.stderr.endswith("no warnings; 1 client wrote 0 records\n")
+    assert done.stderr.endswith(f"no warnings {LIST}; 1 client wrote 0 records\n")
     assert "refused" not in done.stderr
 
 
@@ -283,7 +293,7 @@ def test_without_a_command_it_reviews_at_the_end(number):
             process.send_signal(number)
         else:
             process.stdin.close()
-        assert process.stderr.read() == "no warnings; 0 clients wrote 0 records\n"
+        assert process.stderr.read() == f"no warnings {LIST}; 0 clients wrote 0 records\n"
 
 
 @pytest.mark.parametrize("is_signalled", [True, pytest.param(False, id="slow")])

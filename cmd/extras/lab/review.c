@@ -14,10 +14,10 @@
 #include "diagnosis/topic_facts.h"
 #include "output/print.h"
 #include "output/text_width.h"
+#include "wire/history.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <math.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -50,9 +50,8 @@ struct review {
 
 	bool is_skipped;
 	struct review_cause *causes;
-	const char *gap;      /* the first reason why the review is partial; NULL: none */
-	int64_t client_count; /* -1: unknown */
-	int64_t written_count, read_count;
+	const char *gap; /* the first reason why the review is partial; NULL: none */
+	int64_t client_count, written_count, read_count; /* -1: unknown */
 };
 
 /* ---- Judging --------------------------------------------------------------------------------- */
@@ -201,19 +200,39 @@ static int64_t application_records(const struct cluster_topic *t)
 	return t->name.data[0] == '_' ? 0 : review_topic_records(t);
 }
 
-/* Brokers count the offsets that they have sent, so this takes out the share of markers. */
-static int64_t review_read_count(const struct review *r, int64_t offset_count)
+/* Offsets count records only as long as no transaction has written a marker. */
+static bool review_has_markers(const struct review *r)
+{
+	return cluster_state_topic(&r->state, STR_LIT("__transaction_state")) != NULL;
+}
+
+/* By the end offsets, or -1. */
+static int64_t review_written_count(const struct review *r)
 {
 	const struct node_activity *a = &r->broker.activity;
 	int64_t count = 0;
 
+	for (int32_t i = 0; i < a->changes_count; i++)
+		if (a->changes[i].kind == activity_kind_of(ACTION_DELETE_TOPIC))
+			return -1;
+	for (int32_t i = 0; i < r->state.topic_count; i++)
+		count += application_records(&r->state.topics[i]);
+	return review_has_markers(r) || fact_is_missing(&r->state.facts.offsets) ? -1 : count;
+}
+
+/* By the offsets that the brokers have sent, or -1. */
+static int64_t review_read_count(const struct review *r)
+{
+	const struct node_activity *a = &r->broker.activity;
+	int64_t count = 0;
+
+	if (review_has_markers(r) || !r->facts.has_all_clients || a->positions_coverage.dropped > 0)
+		return -1;
 	for (int32_t i = 0; i < a->positions_count; i++)
 		if (a->positions[i].topic.data[0] != '_' &&
 		    !client_is_of_run(&a->positions[i].sender))
 			count += a->positions[i].records;
-	if (offset_count <= r->written_count)
-		return count;
-	return llround((double)count * (double)r->written_count / (double)offset_count);
+	return count;
 }
 
 static void review_judge_topic(struct review *r, struct inquiry *q,
@@ -278,7 +297,6 @@ static void review_read_state(struct review *r, struct inquiry *q,
 /* Each topic and group gets the limits of a whole inquiry, and its memory is freed at once. */
 static void review_judge_all(struct review *r, struct ids brokers)
 {
-	struct cluster_state *s = &r->state;
 	struct metadata_response *metadata;
 	struct inquiry q;
 	struct arena scratch;
@@ -290,13 +308,10 @@ static void review_judge_all(struct review *r, struct ids brokers)
 	}
 	inquiry_init(&q, r->client, r->arena, STEP_MS_MAX);
 	review_read_state(r, &q, metadata, brokers);
-	for (int32_t i = 0; i < s->topic_count; i++)
-		r->written_count += application_records(&s->topics[i]);
-
-	int64_t offset_count = r->written_count;
-
 	review_judge_clients(r, &q, brokers);
-	r->read_count = review_read_count(r, offset_count);
+	if (r->written_count < 0)
+		r->written_count = review_written_count(r);
+	r->read_count = review_read_count(r);
 	for (size_t i = 0;
 	     i < r->groups.count + (size_t)metadata->topics_count && !review_is_over(r); i++) {
 		arena_init(&scratch);
@@ -335,7 +350,8 @@ struct review *review_judge(struct lab *lab, int64_t started_ms)
 			     .watchdog.fire = review_watch,
 			     .deadline_ms = clock_mono_ms() + REVIEW_MS_MAX,
 			     .facts = {.started_ms = started_ms, .state = &r->state},
-			     .client_count = -1};
+			     .client_count = -1,
+			     .written_count = -1};
 	supervise_take_signals(); /* those that ended the command */
 
 	struct ids brokers = review_running_brokers(r, lab);
@@ -373,14 +389,18 @@ static void review_write_summary(const struct review *r, struct out *out, size_t
 {
 	struct finding f = {.arena = r->arena};
 
-	out_printf(out, "%s warning%s; ",
+	out_printf(out, "%s warning%s from a fixed list of mistakes",
 		   warning_count ? quote_count(&f, (int64_t)warning_count) : "no",
 		   warning_count == 1 ? "" : "s");
 	if (r->client_count >= 0)
-		out_printf(out, "%s ", quote_count(&f, r->client_count));
-	out_printf(out, "client%s wrote %s record%s", r->client_count == 1 ? "" : "s",
-		   quote_count(&f, r->written_count), r->written_count == 1 ? "" : "s");
-	if (r->read_count > 0)
+		out_printf(out, "; %s client%s", quote_count(&f, r->client_count),
+			   r->client_count == 1 ? "" : "s");
+	else if (r->written_count >= 0)
+		out_text(out, "; clients");
+	if (r->written_count >= 0)
+		out_printf(out, " wrote %s record%s", quote_count(&f, r->written_count),
+			   r->written_count == 1 ? "" : "s");
+	if (r->written_count >= 0 && r->read_count > 0)
 		out_printf(out, " and read %s", quote_count(&f, r->read_count));
 	out_byte(out, '\n');
 }
