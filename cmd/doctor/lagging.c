@@ -13,17 +13,35 @@
 struct lagging_group {
 	const struct group_view *view;
 	int64_t lag;
+	bool is_out_of_range; /* a commit of it */
 };
+
+static bool view_is_beyond_end(const struct cluster_state *s, const struct group_view *view)
+{
+	for (size_t i = 0; i < view->offset_count; i++) {
+		const struct position *commit = &view->offsets[i];
+		const struct cluster_topic *t = cluster_state_topic(s, commit->topic);
+		const struct cluster_partition *p =
+			t ? cluster_topic_partition(t, commit->partition) : NULL;
+
+		if (p && p->end_offset >= 0 && commit->offset > p->end_offset)
+			return true;
+	}
+	return false;
+}
 
 static int lagging_order(const void *a, const void *b)
 {
 	const struct lagging_group *x = a, *y = b;
 	int order = (y->view->member_count > 0) - (x->view->member_count > 0);
 
+	if (order == 0)
+		order = y->is_out_of_range - x->is_out_of_range;
 	return order ? order : (y->lag > x->lag) - (y->lag < x->lag);
 }
 
-/* Those with members first, then by lag. Sets `*is_whole` unless some groups stayed unread. */
+/* Those with members first, then those out of range, then by lag. Sets `*is_whole` unless some
+ * groups stayed unread. */
 static size_t lagging_list(struct doctor *d, struct lagging_group **out, bool *is_whole)
 {
 	struct arena *a = &d->run->arena;
@@ -40,10 +58,11 @@ static size_t lagging_list(struct doctor *d, struct lagging_group **out, bool *i
 	timed_reader_fini(&reader);
 	*out = arena_array(a, s.group_count + 1, sizeof(**out));
 	for (const struct group_view *view = s.groups; view < s.groups + s.group_count; view++) {
-		int64_t lag = timed_reader_lag(&s, view, STR_NULL).known;
+		const struct lag_sum lag = timed_reader_lag(&s, view, STR_NULL);
+		const bool is_out_of_range = lag.removed > 1 || view_is_beyond_end(&s, view);
 
-		if (lag > 0)
-			(*out)[count++] = (struct lagging_group){view, lag};
+		if (lag.known > 0 || is_out_of_range)
+			(*out)[count++] = (struct lagging_group){view, lag.known, is_out_of_range};
 	}
 	qsort(*out, count, sizeof(**out), lagging_order);
 	return count;

@@ -34,7 +34,8 @@ static bool finding_adapt_to_review(struct finding *f)
 	return is_kept;
 }
 
-size_t diagnose(const struct facts *facts, struct arena *arena, struct finding **out)
+/* Gives the findings of the causes, or else of the state, as a list. */
+static struct finding *rules_judge(const struct facts *facts, struct arena *arena, bool of_state)
 {
 	const void *gathered[SCOPE_COUNT] = {
 		[SCOPE_GROUP] = facts->group,
@@ -42,19 +43,43 @@ size_t diagnose(const struct facts *facts, struct arena *arena, struct finding *
 		[SCOPE_BROKER] = facts->broker,
 	};
 	struct finding *first = arena_alloc(arena, sizeof(*first)), *last = first;
-	bool is_explained = false;
-	unsigned claimed = 0;
-	size_t cap = 1, count = 0;
 
 	*first = (struct finding){.arena = arena};
 	for (const struct rule *rule = diagnosis_rules; rule->judge; rule++) {
 		last = finding_next(last);
 		*last = (struct finding){.arena = arena, .rule = rule, .check = "cause"};
-		if (gathered[rule->scope] && rule_applies(rule, facts->review != NULL))
+		if (gathered[rule->scope] &&
+		    (of_state ? rule->is_state : rule_applies(rule, facts->review != NULL)))
 			rule->judge(facts, last);
 		while (last->next)
 			last = last->next;
 	}
+	return first;
+}
+
+size_t diagnose_state(const struct facts *facts, struct arena *arena, struct finding **out)
+{
+	struct finding *first = rules_judge(facts, arena, true);
+	size_t cap = 1, count = 0;
+
+	for (const struct finding *f = first; f; f = f->next)
+		cap++;
+	*out = arena_array(arena, cap, sizeof(**out));
+	for (struct finding *f = first; f && f->message; f = f->next) {
+		f->rule = NULL;
+		f->check = "group";
+		(*out)[count++] = *f;
+	}
+	return count;
+}
+
+size_t diagnose(const struct facts *facts, struct arena *arena, struct finding **out)
+{
+	struct finding *first = rules_judge(facts, arena, false);
+	bool is_explained = false;
+	unsigned claimed = 0;
+	size_t cap = 1, count = 0;
+
 	for (const struct finding *f = first; f && f->message; f = f->next, cap++) {
 		is_explained |= finding_explains_lag(f);
 		if (f->severity == SEVERITY_WARN && f->rule->claims != SYMPTOM_OWN)

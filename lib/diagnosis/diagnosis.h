@@ -28,6 +28,7 @@ struct facts {
 	const struct group_facts *group;
 	const struct broker_facts *broker;
 	const struct review_facts *review; /* of a finished run; NULL: the cluster is in use */
+	const char *scope; /* for diagnose_state(): "visible " if ACLs may hide topics, else "" */
 };
 
 /* A member of a finding's JSON. */
@@ -92,13 +93,14 @@ struct rule {
 	bool is_incidental; /* as a note about a group, it does not explain a lag */
 	bool is_fallback;   /* it is dropped beside a warning, or another explanation of a lag */
 	bool needs_finished_run;
+	bool is_state; /* it describes a group that the user has named, and is no cause */
 	enum rule_harm harm;
 	enum rule_symptom claims, guesses;
 };
 
 static inline bool rule_applies(const struct rule *rule, bool is_review)
 {
-	return is_review || !rule->needs_finished_run;
+	return !rule->is_state && (is_review || !rule->needs_finished_run);
 }
 
 #define RULE(judge, ...) rule_fn judge;
@@ -110,6 +112,9 @@ extern const struct rule diagnosis_rules[];
 
 /* Gives the findings in `arena`, in the order of the rules, and returns their number. */
 size_t diagnose(const struct facts *facts, struct arena *arena, struct finding **out);
+/* The same for the rules that describe `facts->group`, as results of the check "group". Its last
+ * look may have failed. */
+size_t diagnose_state(const struct facts *facts, struct arena *arena, struct finding **out);
 
 /* ---- For rules ------------------------------------------------------------------------------- */
 

@@ -178,6 +178,8 @@ const char *group_topics_text(const struct group_facts *g, struct arena *arena);
 /* False if the lag is known to hold no record, but for one removed offset in a partition: a commit
  * stays before the marker of the last transaction, which expires as a record does. */
 bool group_has_unread(const struct group_facts *g);
+/* A first unread record whose age is unknown, or NULL. */
+const struct peek_target *group_unknown_age(const struct group_facts *g);
 /* Whether records have been waiting, and nothing was committed, for longer than a failover. */
 bool group_is_stalled(const struct group_facts *g);
 

@@ -233,6 +233,17 @@ def test_refused_records_were_not_written():
     assert done.stderr == f"no warnings {LIST}; 1 client wrote 0 records\n"
 
 
+def test_records_that_were_deleted_unread_are_lost():
+    script = """seq 5 | "$KAVKA" producer orders --partition 0
+"$KAVKA" groups reset billing --create --topic orders:0 --to-offset 1 --execute
+echo '{"version":1,"partitions":[{"topic":"orders","partition":0,"offset":4}]}' |
+    "$KAVKA" delete-records --offset-json-file /dev/stdin
+"$KAVKA" doctor --json | jq -r 'select(.status == "WARN" and .subject == "billing").cause'"""
+    done = run("--doctor", "--", "sh", "-ec", script)
+    assert done.stdout.endswith("records-lost\n"), done.stderr
+    assert "WARN  billing: records were deleted before it read them" in done.stderr
+
+
 def test_markers_are_not_counted_as_records():
     script = """echo one | "$KAVKA" producer orders --transactional-id shop
 "$KAVKA" consumer orders --exit --quiet"""

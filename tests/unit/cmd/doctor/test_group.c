@@ -20,7 +20,7 @@ static void an_unknown_lag_is_a_warning(void **state)
 
 	(void)state;
 	capture_start();
-	check_lag(&d, "g", &group);
+	report_unknown_lag(&d, "g", &group);
 	capture_stop();
 	assert_int_equal(d.counts[SEVERITY_WARN], 1);
 	assert_int_equal(d.counts[SEVERITY_OK], 0);

@@ -527,6 +527,47 @@ static void only_continuing_commits_excuse_an_empty_group(void **state UNUSED)
 	assert_false(group_is_advancing(&g));
 }
 
+static void commits_out_of_range_are_causes_also_in_a_review(void **state UNUSED)
+{
+	struct group_input *in = &inputs[0];
+
+	g.view.member_count = 0;
+	play(0, stopped);
+	/* It may be a marker. */
+	in->at.start = in->at.committed + 1;
+	in->lag = lag_of_partition(in->at);
+	expect("");
+	in->at.start++;
+	in->lag = lag_of_partition(in->at);
+	expect("records-lost ");
+	assert_true(review_finds(rule_records_lost));
+	in->at.committed = in->at.end;
+	in->lag = lag_of_partition(in->at);
+	expect("");
+	in->at.committed++;
+	in->lag = lag_of_partition(in->at);
+	expect("commit-beyond-end ");
+	in->at.end = -1;
+	expect("");
+}
+
+static void an_empty_group_with_a_lag_is_a_state_and_no_cause(void **state UNUSED)
+{
+	const struct facts facts = {.now_ms = NOW_MS, .group = &g, .scope = ""};
+	struct finding *found;
+
+	g.view.member_count = 0;
+	g.view.offset_count = 1;
+	g.view.state = STR_LIT("Empty");
+	play(0, stopped);
+	expect("");
+	assert_int_equal(diagnose_state(&facts, &arena, &found), 3);
+	assert_string_equal(found[0].message, "it has no members");
+	assert_non_null(strstr(found[1].message, "2400 records behind"));
+	assert_int_equal(found[1].severity, SEVERITY_WARN);
+	assert_string_equal(found[1].check, "group");
+}
+
 static void observations_reveal_members_between_them(void **state UNUSED)
 {
 	timeline_observe(&g.timeline, &g.view, NOW_MS);
@@ -946,6 +987,8 @@ int main(void)
 		TEST(uncounted_records_are_judged_by_the_whole_lag),
 		TEST(offsets_of_a_nightly_job_do_not_expire),
 		TEST(only_continuing_commits_excuse_an_empty_group),
+		TEST(commits_out_of_range_are_causes_also_in_a_review),
+		TEST(an_empty_group_with_a_lag_is_a_state_and_no_cause),
 		TEST(observations_reveal_members_between_them),
 		TEST(an_overridden_quota_is_not_blamed),
 		TEST(a_quota_that_never_throttled_is_not_blamed),
