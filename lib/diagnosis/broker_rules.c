@@ -338,27 +338,45 @@ const struct node_activity_event *change_of(const struct facts *facts, const cha
 	return NULL;
 }
 
-void rule_topic_deleted(const struct facts *facts, struct finding *f)
+/* The deletion that explains the topic's present state, or NULL. */
+static const struct node_activity_event *deletion_of(const struct broker_facts *b, struct str topic,
+						     bool is_missing)
 {
-	const struct broker_facts *b = facts->broker;
-
 	for (int32_t i = 0; i < b->activity.changes_count; i++) {
 		const struct node_activity_event *e = &b->activity.changes[i];
 
-		if (!resource_is(&e->resource, ACL_TOPIC, b->topic))
+		if (!resource_is(&e->resource, ACL_TOPIC, topic))
 			continue;
 		/* The last deletion went unrecorded: do not blame an earlier one. */
-		if (b->is_topic_missing && event_is(e, ACTION_CREATE_TOPIC))
-			return;
-		if (!event_is(e, ACTION_DELETE_TOPIC))
-			continue;
-		finding_state(f, warn_if(b->is_topic_missing), CAUSE_PROVEN,
-			      quote_name(f, b->topic), "%s deleted the topic %s ago%s",
-			      cite_sender(f, &e->sender), quote_duration(f, e->age_ms),
-			      b->is_topic_missing ? "" : ", and it was created again");
-		evidence_int(f, "ageMs", e->age_ms);
-		return;
+		if (is_missing && event_is(e, ACTION_CREATE_TOPIC))
+			return NULL;
+		if (event_is(e, ACTION_DELETE_TOPIC))
+			return e;
 	}
+	return NULL;
+}
+
+void rule_topic_deleted(const struct facts *facts, struct finding *f)
+{
+	const struct broker_facts *b = facts->broker;
+	const struct group_facts *g = facts->group;
+	const struct node_activity_event *e = deletion_of(b, b->topic, b->is_topic_missing);
+	const bool is_harmful = e && b->is_topic_missing;
+	bool is_missing = b->is_topic_missing;
+
+	/* Whether a missing topic harms the group is for the rules of groups to say. */
+	for (size_t i = 0; g && !e && i < g->topic_count; i++) {
+		is_missing = g->topics[i].is_missing;
+		e = deletion_of(b, g->topics[i].name, is_missing);
+		if (e && !is_missing && e->age_ms > HOUR_MS)
+			e = NULL;
+	}
+	if (!e)
+		return;
+	finding_state(f, warn_if(is_harmful), CAUSE_PROVEN, quote_name(f, e->resource.name),
+		      "%s deleted the topic %s ago%s", cite_sender(f, &e->sender),
+		      quote_duration(f, e->age_ms), is_missing ? "" : ", and it was created again");
+	evidence_int(f, "ageMs", e->age_ms);
 }
 
 static const struct trigger {

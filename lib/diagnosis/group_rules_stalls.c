@@ -416,6 +416,11 @@ static const char *quote_attempts(struct finding *f, const struct group_facts *g
 	return input_repeats_commit(g, in) ? "; it keeps committing the same offset" : "";
 }
 
+static bool position_keeps_seeking(const struct node_activity_position *p)
+{
+	return p && p->rewinds >= SEEKS_MIN && p->rewound_age_ms < GROUP_PATIENCE_MS;
+}
+
 /* What the owner's fetches show. */
 struct fetching {
 	const char *text; /* NULL: nothing */
@@ -432,7 +437,7 @@ static struct fetching fetching_of(const struct facts *facts, struct finding *f,
 	if (!p)
 		return (struct fetching){0};
 	evidence_int(f, "fetchOffset", p->last_offset);
-	if (p->rewinds >= SEEKS_MIN && p->rewound_age_ms < GROUP_PATIENCE_MS)
+	if (position_keeps_seeking(p))
 		return (struct fetching){arena_printf(f->arena,
 						      "; its fetches have gone back %s times",
 						      quote_count(f, p->rewinds)),
@@ -463,11 +468,13 @@ static bool assignee_is_polling(const struct group_facts *g, const struct assign
 }
 
 /* Until then, the member may be restarting, or may commit after a time or a number of records. */
-static bool assignee_is_stuck(const struct group_facts *g, const struct assignee *a)
+static bool assignee_is_stuck(const struct facts *facts, const struct assignee *a)
 {
+	const struct group_facts *g = facts->group;
 	int64_t age_ms = a->oldest->age_ms;
 
-	if (input_keeps_aborting(g, a->oldest))
+	if (input_keeps_aborting(g, a->oldest) ||
+	    position_keeps_seeking(input_position(facts, a->oldest)))
 		return true;
 	if (input_repeats_commit(g, a->oldest) && a->silent_ms >= LONG_WAIT_MS &&
 	    assignee_is_overdue(a))
@@ -491,7 +498,7 @@ void rule_stuck_member(const struct facts *facts, struct finding *f)
 		if (a->silent_ms < GROUP_PATIENCE_MS + a->rhythm_ms || !input_has_work(a->oldest) ||
 		    assignee_quota(facts, a))
 			continue;
-		if (assignee_is_stuck(g, a)) {
+		if (assignee_is_stuck(facts, a)) {
 			if (stuck_count++ == 0 || a->silent_ms > worst->silent_ms)
 				worst = a;
 		} else if (!worst) {

@@ -315,10 +315,15 @@ void rule_commits_rewound(const struct facts *facts, struct finding *f)
 
 	const struct node_activity_event *reset =
 		change_of(facts, ACTION_RESET_OFFSETS, ACL_GROUP, g->view.id);
+	const struct node_activity_event *deletion =
+		change_of(facts, ACTION_DELETE_TOPIC, ACL_TOPIC, worst->topic);
 
 	if (reset && !is_by_members && reset->age_ms <= HOUR_MS)
 		finding_advise(f, "%s reset the group's offsets %s ago",
 			       cite_sender(f, &reset->sender), quote_duration(f, reset->age_ms));
+	else if (deletion && !is_harmful && deletion->age_ms <= HOUR_MS)
+		finding_advise(f, "the topic was deleted %s ago, and its offsets began again at 0",
+			       quote_duration(f, deletion->age_ms));
 	else
 		finding_advise(f, "unless it was reset on purpose, look for a seek, or commits out "
 				  "of order");

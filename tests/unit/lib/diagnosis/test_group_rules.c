@@ -676,6 +676,49 @@ static void fetches_show_why_a_member_is_stuck(void **state UNUSED)
 	says("stuck-member ", "to 36000");
 }
 
+static void repeated_seeks_are_not_rare_commits(void **state UNUSED)
+{
+	struct node_activity_position p = {
+		.topic = topics[0],
+		.partition = 1,
+		.sender = {.host = STR_LIT("h"), .client_id = STR_LIT("b")},
+		.is_open = true,
+		.rewinds = 2};
+
+	broker.activity.positions = &p;
+	broker.activity.positions_count = 1;
+	play(1, (struct traffic){0, 10, 10, 5, 44, 44});
+	expect("");
+	p.rewinds = 40;
+	says("stuck-member ", "gone back 40 times");
+	p.rewound_age_ms = 60000;
+	expect("");
+	/* It retries some records, but its commits advance. */
+	p.rewound_age_ms = 0;
+	restart();
+	broker.activity.positions = &p;
+	broker.activity.positions_count = 1;
+	play(1, keeping_up);
+	expect("");
+}
+
+static void a_deleted_topic_is_found_through_its_group(void **state UNUSED)
+{
+	struct node_activity_event deletion = {.kind = activity_kind_of(ACTION_DELETE_TOPIC),
+					       .resource = {ACL_TOPIC, topics[0]},
+					       .age_ms = MINUTE_MS};
+
+	play(0, keeping_up);
+	broker.activity.changes = &deletion;
+	broker.activity.changes_count = 1;
+	says("", "deleted the topic 1m00s ago, and it was created again");
+	deletion.age_ms = DAY_MS;
+	assert_null(expect("").message);
+	deletion.age_ms = MINUTE_MS;
+	deletion.resource.name = topics[1];
+	assert_null(expect("").message);
+}
+
 static void a_slow_answer_does_not_hide_a_start_at_the_end(void **state UNUSED)
 {
 	struct node_activity_position p = {
@@ -994,6 +1037,8 @@ int main(void)
 		TEST(a_quota_that_never_throttled_is_not_blamed),
 		TEST(a_recorded_reason_replaces_a_guess),
 		TEST(fetches_show_why_a_member_is_stuck),
+		TEST(repeated_seeks_are_not_rare_commits),
+		TEST(a_deleted_topic_is_found_through_its_group),
 		TEST(a_slow_answer_does_not_hide_a_start_at_the_end),
 		TEST(a_hanging_transaction_has_no_timeout),
 		TEST(a_job_is_excused_while_it_keeps_its_rhythm),
