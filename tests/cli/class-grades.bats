@@ -412,6 +412,21 @@ ben,"Ben","1002",0,2'
 	sheet_is ann=1 ask_doctor --step 1
 }
 
+@test "grades: a cancellation keeps its mark when compaction has removed the tombstone" {
+	is_compacted()
+	{
+		kavka producer ann.seats --key 1A --value eva
+		! kavka consumer ann.seats --from-beginning --exit --format '%k\n' | grep 12A
+	}
+	echo ann | kavka lab up 1 --port 0 --students - --quiet --config log.cleaner.backoff.ms=100
+	kavka topics create ann.seats --wait --config cleanup.policy=compact --config segment.ms=100 \
+		--config delete.retention.ms=0 --config min.cleanable.dirty.ratio=0
+	printf '12A:anna\n12B:tom\n' | kavka producer ann.seats -K :
+	kavka producer ann.seats --key 12A --tombstone
+	wait_for 60 is_compacted
+	sheet_is ann=1 practice_topics --step 6
+}
+
 @test "grades: a lesson that is gone counts only the passes of its last version" {
 	class_of ann
 	kavka producer ann.t --value ham

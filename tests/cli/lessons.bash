@@ -607,14 +607,18 @@ take_why_fast()
 take_practice_topics()
 {
 	solve 1
-	miss 2 "printf 'opened\npaid\nclosed\n' | kavka producer @tickets" 'Order holds only*'
+	miss 2 "printf 'opened\npaid\nclosed\n' | kavka producer @tickets" '*order only within*'
+	miss 2 "printf 'opened!\npaid!\nclosed!\n' | kavka producer @tickets --key T1" '*exactly*'
 	solve 2
 	miss 3 "echo refunded | kavka producer @tickets --key source=desk" '*header*'
+	miss 3 "echo refunded | kavka producer @tickets --key desk --header source=desk" '*Its key*'
 	solve 3
 	solve 4
-	miss 5 "kavka topics create @seats --config cleanup.policy=compact,delete" '*never at age*'
+	miss 5 "kavka topics create @seats --config cleanup.policy=compact,delete" '*has a newer one*'
 	answer_from "kavka topics delete ${prefix:-}seats --wait"
 	solve 5
+	miss 6 "printf '12B:tom\n12B:tom\n12B:tom\n' | kavka producer @seats -K :" \
+		'To cancel*'
 	miss 6 "printf '12B:tom\n12A:\n' | kavka producer @seats -K :" '*not a null value*'
 	solve 6
 }
@@ -646,10 +650,10 @@ take_practice_repair()
 	enter 6 || true
 	complete 6
 	solve 7
-	miss 8 "kavka groups reset @payout --topic @refunds --to-latest --execute" 'Both ends*'
+	miss 8 "kavka groups reset @payout --topic @refunds --to-latest --execute" '*pay twice*'
 	solve 8
 	repeat 9
-	miss 10 "kavka groups delete @mailers" '*only repeat that*'
+	miss 10 "kavka groups delete @mailers" '*does not help*'
 	solve 10
 }
 

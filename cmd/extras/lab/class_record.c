@@ -74,6 +74,16 @@ static const struct {
 	 "--format '%k %s\\n'\n=15 1 ^(anna ANNA|tom TOM|otto OTTO)-[1-5]$\n"
 	 "kavka groups describe --all-groups\n"
 	 ">1 0 ^{prefix}shippers +{prefix}purchases +\\d+ +([5-9]|\\d\\d+)\\b\n"},
+	{"practice_topics", 2,
+	 "kavka consumer {prefix}tickets --from-beginning --exit --format '<%p %k>%s'\n"
+	 "=1 0 (<\\d+ [^>]+>)opened.*\\1paid.*\\1closed\n"},
+	{"practice_topics", 3,
+	 "kavka consumer {prefix}tickets --from-beginning --exit --grep '^refunded$' "
+	 "--format '%h\\n'\n>1 0 (^|,)source=desk(,|$)\n"},
+	{"practice_topics", 6,
+	 "kavka consumer {prefix}seats --from-beginning --exit --format '%k=%s\\n'\n"
+	 "=2 1 ^(12B=tom|12A=)$\n"
+	 "kavka consumer {prefix}seats --latest --format '%k\\n'\n=0 0 ^12A$\n"},
 	{"schemas", 2,
 	 "kavka consumer {prefix}users --from-beginning --exit --grep '\\A(?!\\x00)' "
 	 "--format '%o\\n'\n=0 0 \n"
