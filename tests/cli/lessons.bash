@@ -351,6 +351,7 @@ take_groups()
 	act 1
 	job 2
 	job 3
+	must_enter 4
 	job 4 "kill %1"
 }
 

@@ -30,7 +30,7 @@ new_lab()
 right_line()
 {
 	case $lesson:$1 in
-	groups:4) echo "kill %1" ;;
+	groups:4) line_of owner 4 && echo "kill %1" ;;
 	auto-commit:3) echo "kill -9 %1" ;;
 	quorum:2) echo "kavka lab kill 1" ;;
 	quorum:4) echo "kavka lab kill 3" ;;
