@@ -148,6 +148,10 @@ void serde_on_register(struct serde *s, void (*note)(void *ctx, const char *text
 /* While it is dry, nothing is registered, so encoding only checks a text. NULL is fine. */
 void serde_set_dry(struct serde *s, bool is_dry);
 
+/* While this is set, serde_decode_for_filter() fails on a value that it cannot decode, even with
+ * the format auto or `raw_on_error`. NULL is fine. */
+void serde_require_decoded_values(struct serde *s, bool is_required);
+
 /* Has this part a format? False for NULL. */
 bool serde_has(const struct serde *s, enum serde_part part);
 /* Is its format only that of `is_implied`? False for NULL. */

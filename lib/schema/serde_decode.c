@@ -37,6 +37,12 @@ bool serde_applies(const struct serde *s, enum serde_part part, struct str topic
 	       (record_id_is_present(record, part) && !internal_record_family(topic, NULL));
 }
 
+void serde_require_decoded_values(struct serde *s, bool is_required)
+{
+	if (s)
+		s->requires_decoded_values = is_required;
+}
+
 bool serde_has_schema_id(const struct serde *s, enum serde_part part, const struct record *record)
 {
 	return serde_has(s, part) && record_id_is_present(record, part);
@@ -300,13 +306,14 @@ static int serde_decode_part(struct serde *s, enum serde_part part, struct str t
 
 	bool tolerates_outage = s->tolerates_outage && !is_for_filter;
 	bool may_be_retried = rc == E_INTERRUPTED || (serde_is_outage(rc) && !tolerates_outage);
+	bool is_required = s->requires_decoded_values && is_for_filter && part == SERDE_VALUE;
 
 	if (may_be_retried && p->is_framed)
 		schemas_forget_failures(s->schemas);
-	if (may_be_retried && rc != E_INTERRUPTED && p->is_implied)
+	if ((may_be_retried || is_required) && rc != E_INTERRUPTED && p->is_implied)
 		return err_set(err, rc, "%s: %s; --no-registry reads the stored bytes", p->word,
 			       err_message(&p->error));
-	if (may_be_retried || rc == E_CLOSED || (!p->is_auto && !s->raw_on_error)) {
+	if (may_be_retried || rc == E_CLOSED || is_required || (!p->is_auto && !s->raw_on_error)) {
 		if (err)
 			*err = p->error;
 		return err_add(err, rc, "%s", p->word);
