@@ -131,7 +131,8 @@ enum avro_decimals {
 	AVRO_DECIMALS_CHECKED, /* refuses it: see avro_decimal_may_be_text() */
 	AVRO_DECIMALS_BYTES,   /* takes it as bytes, as Java does */
 	AVRO_DECIMALS_WARNED,  /* the same, but warns once */
-	/* For an edit of AVRO_STYLE_READABLE, which shows numbers: refuses, and asks for one. */
+	/* For an edit of AVRO_STYLE_READABLE, which shows numbers: refuses, and asks for one. It
+	 * also applies avro_decimal_round(). */
 	AVRO_DECIMALS_READABLE,
 };
 

@@ -150,6 +150,22 @@ int avro_decimal_encode(const struct avro_type *t, struct str literal, struct ar
 	return 0;
 }
 
+struct str avro_decimal_round(const struct avro_type *t, struct str literal, struct arena *arena)
+{
+	const struct digits d = digits_of(literal);
+
+	if (d.exponent + t->scale >= 0 || d.count > DBL_DECIMAL_DIG ||
+	    d.count + d.exponent + t->scale > DBL_DIG ||
+	    !avro_number_is_exact(&(struct json_node){.type = JSON_REAL, .text = literal},
+				  AVRO_DOUBLE))
+		return literal;
+
+	const struct str rounded =
+		str_of(arena_printf(arena, "%.*g", DBL_DIG, strtod(literal.data, NULL)));
+
+	return digits_of(rounded).exponent + t->scale >= 0 ? rounded : literal;
+}
+
 int avro_decimal_decode(const struct avro_type *t, struct str bytes, struct out *json,
 			struct err *err)
 {

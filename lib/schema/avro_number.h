@@ -32,6 +32,11 @@ MUST_USE int avro_number_check_round_trip(const struct json_node *number, enum a
 MUST_USE int avro_decimal_encode(const struct avro_type *t, struct str literal, struct arena *arena,
 				 struct str *out, struct err *err);
 
+/* Removes the error of binary arithmetic from a number that exceeds a decimal's scale: with scale
+ * 2, 468.28999999999996 becomes 468.29. That needs the text of a double, and 15 digits that reach
+ * the last place of the scale and fit it. Otherwise returns `literal`. May allocate in `arena`. */
+struct str avro_decimal_round(const struct avro_type *t, struct str literal, struct arena *arena);
+
 /* Appends the number that a decimal's bytes stand for, with all digits of its scale. E_MALFORMED:
  * there are no bytes, or more than AVRO_DECIMAL_DIGITS_MAX digits need. */
 MUST_USE int avro_decimal_decode(const struct avro_type *t, struct str bytes, struct out *json,

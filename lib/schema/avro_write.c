@@ -227,7 +227,10 @@ static void write_blob_length(struct writer *w, const struct avro_type *t, size_
 static int write_decimal(struct writer *w, const struct avro_type *t, const struct json_node *json)
 {
 	struct str bytes = STR_NULL;
-	int rc = avro_decimal_encode(t, json->text, &w->arena, &bytes, w->err);
+	const struct str literal = w->decimals == AVRO_DECIMALS_READABLE
+					   ? avro_decimal_round(t, json->text, &w->arena)
+					   : json->text;
+	int rc = avro_decimal_encode(t, literal, &w->arena, &bytes, w->err);
 
 	if (rc < 0)
 		return rc;

@@ -42,7 +42,7 @@ static const char *read_hex(const char *schema, const char *hex)
 }
 
 /* The bytes of a JSON text in hexadecimal, or the message. */
-static const char *write_hex(const char *schema, const char *json)
+static const char *write_hex_as(enum avro_decimals decimals, const char *schema, const char *json)
 {
 	static char text[4096];
 	struct avro_schema *s = schema_of(schema);
@@ -50,7 +50,7 @@ static const char *write_hex(const char *schema, const char *json)
 	int rc;
 
 	out_init(&bytes, 1 << 20);
-	rc = avro_write(s, AVRO_DECIMALS_CHECKED, str_of(json), &bytes, &err);
+	rc = avro_write(s, decimals, str_of(json), &bytes, &err);
 	text[0] = '\0';
 	if (rc < 0)
 		snprintf(text, sizeof(text), "%s", err_message(&err));
@@ -59,6 +59,11 @@ static const char *write_hex(const char *schema, const char *json)
 	out_fini(&bytes);
 	avro_schema_free(s);
 	return text;
+}
+
+static const char *write_hex(const char *schema, const char *json)
+{
+	return write_hex_as(AVRO_DECIMALS_CHECKED, schema, json);
 }
 
 static void assert_both(const char *schema, const char *json, const char *hex)
@@ -409,6 +414,28 @@ static void lossy_values_are_refused(void **state)
 			    "the varint at byte 0 exceeds 64 bits");
 }
 
+static void an_edit_rounds_only_the_error_of_a_double(void **state)
+{
+	static const char *const refused[] = {
+		"12.345",             /* a real fraction */
+		"3.3333333333333335", /* still one with 15 digits */
+		"1.0000000000000001", /* no double */
+		"0.300000000000000044",
+		"12345678901234.566", /* 15 digits would lose the last place */
+	};
+	const char *type =
+		"{\"type\":\"bytes\",\"logicalType\":\"decimal\",\"precision\":20,\"scale\":2}";
+	const enum avro_decimals edit = AVRO_DECIMALS_READABLE;
+
+	(void)state;
+	assert_string_equal(write_hex_as(edit, type, "468.28999999999996"), "00b6ed");
+	assert_string_equal(write_hex_as(edit, type, "-0.30000000000000004"), "e2");
+	assert_string_equal(write_hex_as(edit, type, "123456789012345.67"), "2bdc545d6b4b87");
+	for (size_t i = 0; i < ARRAY_LEN(refused); i++)
+		assert_non_null(strstr(write_hex_as(edit, type, refused[i]), "would be rounded"));
+	assert_non_null(strstr(write_hex(type, "468.28999999999996"), "would be rounded"));
+}
+
 static void decimals(void **state)
 {
 	const char *bytes =
@@ -677,6 +704,7 @@ int main(void)
 		cmocka_unit_test(values_that_java_accepts),
 		cmocka_unit_test(lossy_values_are_refused),
 		cmocka_unit_test(decimals),
+		cmocka_unit_test(an_edit_rounds_only_the_error_of_a_double),
 		cmocka_unit_test(text_is_not_taken_for_a_decimal),
 		cmocka_unit_test(a_number_takes_the_branch_that_holds_it),
 		cmocka_unit_test(lossless_writing_refuses_only_what_reads_back_differently),
