@@ -358,8 +358,8 @@ uint64_t layout_rows(struct str lines);
 /* Replaces the filter and the format, unless it fails. Borrows the strings of `args`. */
 MUST_USE int display_configure(struct console *c, const struct console_args *args, struct err *err);
 void display_free(struct display *d); /* NULL is fine */
-/* As selector_run(), but a record that the filter fails on has no results. The only error is an
- * outage of the registry, which has been reported. */
+/* As selector_run(), but a record that the filter fails on has no results. The only errors are an
+ * unavailable registry, and in a group any failure; they have been reported. */
 int display_select(struct console *c, const struct record_view *v,
 		   const struct record_view **results);
 /* Prints the record if it is selected. With `may_omit`, a full window only counts it. Returns what

@@ -93,9 +93,12 @@ int display_select(struct console *c, const struct record_view *v,
 {
 	struct err err = {0};
 	int count;
+	/* A group would commit past a record that is skipped here. */
+	const bool commits = c->receiver.group != NULL;
 
+	selector_set_acting(c->display->decoding.selector, commits);
 	count = decoding_select(&c->display->decoding, v, results, &err);
-	if (serde_is_outage(count)) {
+	if (serde_is_outage(count) || (commits && count < 0 && count != E_INTERRUPTED)) {
 		console_report(c, &err);
 		return count;
 	}

@@ -339,7 +339,7 @@ static int receiver_collect(struct console *c, struct walk *w, struct collector 
 		const int count = display_select(c, &w->view, &results);
 
 		if (count < 0)
-			return err_set(err, count, "the filter needs the schema registry");
+			return err_set(err, count, "the filter cannot judge a record");
 		if (count == 0)
 			continue;
 		w->part->found_count++;

@@ -233,6 +233,7 @@ static int consumer_init_decoding(struct consuming *k, struct err *err)
 		.output = args->output.json ? "json" : args->output.format,
 		.prints_key = args->is_latest && !args->selection.key,
 		.is_acted_on = args->exec != NULL,
+		.commits = k->plan.group && k->plan.commits,
 		.is_interrupted = consuming_is_interrupted,
 		.is_explicit = is_explicit,
 		.is_apache = args->policy->logs_like_java,

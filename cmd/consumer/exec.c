@@ -362,7 +362,7 @@ static int exec_check_value(const struct exec *x, const struct record_view *resu
 	/* That is usually a misspelled or missing field. */
 	if (result->value_form != VALUE_STORED && str_is_null(value))
 		return err_set(err, E_MALFORMED,
-			       "--jq turns the value into null; '(EXPRESSION) // false' skips such "
+			       "--jq turns the value into null; '(EXPRESSION) // empty' skips such "
 			       "records");
 	if (!x->needs_text || result->value_form != VALUE_STORED || value.len == 0)
 		return 0;

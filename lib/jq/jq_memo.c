@@ -21,7 +21,7 @@ struct jq_memo {
 
 struct jq_memo *jq_memo_new(const char *program)
 {
-	if (strchr(program, '$') || jq_syntax_has_word(str_of(program), "now debug stderr"))
+	if (strchr(program, '$') || jq_syntax_may_call(program, "now debug stderr"))
 		return NULL;
 	return xcalloc(1, sizeof(struct jq_memo));
 }

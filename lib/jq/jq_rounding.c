@@ -95,8 +95,8 @@ struct jq_rounding *jq_rounding_new(const char *program, const struct jq_values 
 	r->values = values;
 	arena_init(&r->scratch);
 	out_init(&r->prelude, SIZE_MAX / 2);
-	r->parses_text = jq_syntax_has_word(str_of(program), "tonumber fromjson");
-	r->cuts_fractions = jq_syntax_has_word(str_of(program), "floor trunc");
+	r->parses_text = jq_syntax_may_call(program, "tonumber fromjson");
+	r->cuts_fractions = jq_syntax_may_call(program, "floor trunc");
 	for (const char *pos = strpbrk(program, DIGITS); pos;) {
 		char *end;
 		double number = strtod(pos, &end);

@@ -5,10 +5,12 @@
 #include "json/paths.h"
 
 #include <ctype.h>
-#include <limits.h>
+#include <stdlib.h>
 
-/* Of terms and path steps. It bounds all recursion over a program or its paths. */
+/* Of terms and path steps. The first bounds all recursion over a program or its paths, and the
+ * second that over its opaque part. */
 #define JQ_SYNTAX_SIZE_MAX 400
+#define JQ_OPAQUE_SIZE_MAX 5000
 #define JQ_INDEX_MAX 1000000
 
 enum precedence { PIPE, COMMA, ALTERNATIVE, ASSIGNMENT, OR, AND, COMPARISON, SUM, PRODUCT };
@@ -64,6 +66,7 @@ struct parser {
 	struct json_scan scan; /* jq's white space and scalars include JSON's */
 	struct arena *arena;
 	unsigned size;
+	bool is_opaque; /* such syntax has occurred */
 };
 
 static struct jq_expr *parse_term(struct parser *p);
@@ -100,7 +103,8 @@ static void expr_finish(const struct parser *p, struct jq_expr *expr, const char
 
 static bool parser_grow(struct parser *p)
 {
-	return ++p->size <= JQ_SYNTAX_SIZE_MAX;
+	p->is_opaque |= ++p->size > JQ_SYNTAX_SIZE_MAX;
+	return p->size <= JQ_OPAQUE_SIZE_MAX;
 }
 
 /* ---- Tokens ------------------------------------------------------------------------------- */
@@ -122,12 +126,22 @@ static bool parse_name(struct parser *p, struct str *out)
 	return out->len > 0;
 }
 
+/* The next character after white space and comments. */
+static char parser_peek(struct parser *p)
+{
+	while (json_peek(&p->scan) == '#') {
+		p->is_opaque = true;
+		p->scan.pos += strcspn(p->scan.pos, "\n");
+	}
+	return *p->scan.pos;
+}
+
 /* Whether this symbol or whole word is next. */
 static bool parser_is_at(struct parser *p, const char *token)
 {
 	size_t len = strlen(token);
 
-	json_peek(&p->scan);
+	parser_peek(p);
 	return strncmp(p->scan.pos, token, len) == 0 &&
 	       (name_len(token) == 0 || name_len(p->scan.pos) == len);
 }
@@ -138,6 +152,14 @@ static bool parse_token(struct parser *p, const char *token)
 		return false;
 	p->scan.pos += strlen(token);
 	return true;
+}
+
+static bool parse_opaque_token(struct parser *p, const char *token)
+{
+	const bool is_present = parse_token(p, token);
+
+	p->is_opaque |= is_present;
+	return is_present;
 }
 
 /* An expression and the token that closes it. */
@@ -163,10 +185,9 @@ static struct jq_expr *parse_segment(struct parser *p)
 	p->scan.pos = end;
 	scan = json_scan_of(str_of(arena_printf(p->arena, "\"%.*s\"", (int)(end - start), start)));
 	expr->literal.type = JSON_STRING;
-	if (!*end || json_value(&scan, &quoted, NULL) < 0 ||
-	    !json_paths_string(&quoted, p->arena, &expr->literal.raw))
-		return NULL;
-	return expr;
+	p->is_opaque |= json_value(&scan, &quoted, NULL) < 0 ||
+			!json_paths_string(&quoted, p->arena, &expr->literal.raw);
+	return *end ? expr : NULL;
 }
 
 /* After the opening quote. */
@@ -193,9 +214,14 @@ static struct jq_expr *parse_member(struct parser *p, struct jq_expr *object)
 	if (parse_name(p, &expr->name))
 		return expr;
 	string = parse_token(p, "\"") ? parse_string(p) : NULL;
-	if (!string || string->kind != JQ_LITERAL)
+	if (!string)
 		return NULL;
 	expr->name = string->literal.raw;
+	if (string->kind != JQ_LITERAL) {
+		p->is_opaque = true;
+		expr->kind = JQ_INDEX;
+		expr->right = string;
+	}
 	return expr;
 }
 
@@ -207,8 +233,13 @@ static struct jq_expr *parse_subscript(struct parser *p, struct jq_expr *contain
 
 	if (parse_token(p, "]"))
 		return expr;
-	subscript = parse_until(p, "]");
-	if (!subscript)
+	/* The bounds of a slice count as one subscript. */
+	parse_opaque_token(p, ":");
+	subscript = parse_expr(p, PIPE);
+	if (parse_opaque_token(p, ":") && !parser_is_at(p, "]") &&
+	    !expr_append(p, expr, STR_NULL, parse_expr(p, PIPE)))
+		return NULL;
+	if (!subscript || !parse_token(p, "]"))
 		return NULL;
 	if (subscript->kind == JQ_LITERAL && subscript->literal.type == JSON_STRING) {
 		expr->kind = JQ_MEMBER;
@@ -224,7 +255,19 @@ static struct jq_expr *parse_subscript(struct parser *p, struct jq_expr *contain
 	return expr;
 }
 
-/* After the opening brace. `{a}` is short for `{a: .a}`. */
+/* A value in an object, which a comma ends. */
+static struct jq_expr *parse_object_value(struct parser *p)
+{
+	struct jq_expr *value = parse_expr(p, ALTERNATIVE);
+
+	if (!value || !parse_opaque_token(p, "|"))
+		return value;
+	value = expr_new(p, JQ_PIPE, value);
+	value->right = parse_object_value(p);
+	return value->right ? value : NULL;
+}
+
+/* After the opening brace. `{a}` is short for `{a: .a}`. A computed key is an item of its own. */
 static struct jq_expr *parse_object(struct parser *p)
 {
 	struct jq_expr *expr = expr_new(p, JQ_OBJECT, NULL);
@@ -233,16 +276,20 @@ static struct jq_expr *parse_object(struct parser *p)
 		if (parse_token(p, "}"))
 			return expr;
 
-		struct jq_expr *member = parse_member(p, expr_new(p, JQ_IDENTITY, NULL));
+		const bool is_name = *p->scan.pos == '"' || name_len(p->scan.pos) > 0;
+		struct jq_expr *key =
+			is_name ? parse_member(p, expr_new(p, JQ_IDENTITY, NULL)) : parse_term(p);
 
-		if (!member || !parser_grow(p))
+		if (!key || !parser_grow(p))
 			return NULL;
-		for (const struct jq_item *item = expr->items; item; item = item->next) {
-			if (str_eq(item->key, member->name))
-				return NULL;
+		if (!is_name || key->kind != JQ_MEMBER) {
+			p->is_opaque = true;
+			expr_append(p, expr, STR_NULL, is_name ? key->right : key);
 		}
-		if (!expr_append(p, expr, member->name,
-				 parse_token(p, ":") ? parse_term(p) : member))
+		for (const struct jq_item *item = expr->items; item; item = item->next)
+			p->is_opaque |= str_eq(item->key, key->name);
+		if (!expr_append(p, expr, key->name,
+				 parse_token(p, ":") ? parse_object_value(p) : key))
 			return NULL;
 	} while (parse_token(p, ","));
 	return parse_token(p, "}") ? expr : NULL;
@@ -274,13 +321,13 @@ static struct jq_expr *parse_conditional(struct parser *p)
 	return parse_token(p, "end") ? expr : NULL;
 }
 
-static struct jq_expr *parse_call(struct parser *p)
+/* After the name. */
+static struct jq_expr *parse_call(struct parser *p, struct str name)
 {
 	struct jq_expr *expr = expr_new(p, JQ_CALL, NULL);
 	unsigned arity = 0;
 
-	if (!parse_name(p, &expr->name))
-		return NULL;
+	expr->name = name;
 	for (; parse_token(p, arity == 0 ? "(" : ";"); arity++) {
 		if (!expr_append(p, expr, STR_NULL, parse_expr(p, PIPE)))
 			return NULL;
@@ -294,11 +341,121 @@ static struct jq_expr *parse_call(struct parser *p)
 	return expr;
 }
 
-static struct jq_expr *parse_primary(struct parser *p)
+/* After the word `as`; the caller sets the body. A pattern has the syntax of a constructor. */
+static struct jq_expr *parse_pattern(struct parser *p, struct jq_expr *source)
 {
-	struct jq_expr *expr;
+	struct jq_expr *expr = expr_new(p, JQ_BIND, source);
+
+	return expr_append(p, expr, STR_NULL, parse_expr(p, ALTERNATIVE)) ? expr : NULL;
+}
+
+/* After `reduce` or `foreach`, which becomes `[SOURCE] as PATTERN | name(ARGUMENTS)`. */
+static struct jq_expr *parse_loop(struct parser *p, struct str name)
+{
+	struct jq_expr *source = expr_new(p, JQ_ARRAY, parse_term(p));
+	struct jq_expr *expr =
+		source->left && parse_token(p, "as") ? parse_pattern(p, source) : NULL;
+
+	if (expr)
+		expr->right = parse_call(p, name);
+	return expr && expr->right ? expr : NULL;
+}
+
+/* After the word `def`. */
+static struct jq_expr *parse_definition(struct parser *p)
+{
+	struct jq_expr *expr = expr_new(p, JQ_BIND, NULL);
+
+	if (!expr_append(p, expr, STR_NULL, parse_term(p)) || !parse_token(p, ":"))
+		return NULL;
+	expr->left = parse_until(p, ";");
+	expr->right = expr->left ? parse_expr(p, PIPE) : NULL;
+	return expr->right ? expr : NULL;
+}
+
+/* After the word `try`. */
+static struct jq_expr *parse_try(struct parser *p)
+{
+	struct jq_expr *expr = expr_new(p, JQ_TRY, parse_term(p));
+
+	expr->is_optional = !parse_token(p, "catch");
+	expr->right = expr->is_optional ? NULL : parse_term(p);
+	return expr->left && (expr->is_optional || expr->right) ? expr : NULL;
+}
+
+/* After the word `label`. A `break` ends the outputs as an error does. */
+static struct jq_expr *parse_label(struct parser *p)
+{
+	struct jq_expr *body = parse_term(p) && parse_token(p, "|") ? parse_expr(p, PIPE) : NULL;
+
+	if (body)
+		body->is_optional = true;
+	return body;
+}
+
+static struct jq_expr *parse_format(struct parser *p)
+{
+	struct jq_expr *expr = expr_new(p, JQ_CALL, NULL);
 	struct str name;
 
+	expr->name = STR_LIT("@");
+	if (!parse_name(p, &name))
+		return NULL;
+	if (parse_opaque_token(p, "\"") && !expr_append(p, expr, STR_NULL, parse_string(p)))
+		return NULL;
+	return expr;
+}
+
+/* jq has more spellings of a number than JSON, such as .5 and 007. */
+static struct jq_expr *parse_number(struct parser *p)
+{
+	struct jq_expr *expr = expr_new(p, JQ_LITERAL, NULL);
+	char *end;
+
+	(void)strtod(p->scan.pos, &end);
+	p->is_opaque |= json_value(&p->scan, &expr->literal, NULL) < 0 || p->scan.pos != end;
+	p->scan.pos = end;
+	return expr;
+}
+
+/* At a term that begins with a name. */
+static struct jq_expr *parse_named(struct parser *p)
+{
+	struct jq_expr *expr = expr_new(p, JQ_LITERAL, NULL);
+	struct str name;
+
+	if (parser_is_at(p, "null") || parser_is_at(p, "true") || parser_is_at(p, "false"))
+		return json_value(&p->scan, &expr->literal, NULL) == 0 ? expr : NULL;
+	if (parse_token(p, "if"))
+		return parse_conditional(p);
+	if (parse_opaque_token(p, "def"))
+		return parse_definition(p);
+	if (parse_opaque_token(p, "try"))
+		return parse_try(p);
+	if (parse_opaque_token(p, "label"))
+		return parse_label(p);
+	if (parse_opaque_token(p, "break"))
+		return parse_term(p) ? expr_new(p, JQ_EMPTY, NULL) : NULL;
+	if (parse_opaque_token(p, "reduce"))
+		return parse_loop(p, STR_LIT("reduce"));
+	if (parse_opaque_token(p, "foreach"))
+		return parse_loop(p, STR_LIT("foreach"));
+	return parse_name(p, &name) ? parse_call(p, name) : NULL;
+}
+
+static struct jq_expr *parse_primary(struct parser *p)
+{
+	const char *start = p->scan.pos;
+	struct jq_expr *expr;
+
+	if (isdigit((uint8_t)start[*start == '-' || *start == '.']))
+		return parse_number(p);
+	if (parse_opaque_token(p, ".."))
+		return parse_call(p, STR_LIT("recurse"));
+	if (parse_opaque_token(p, "-")) {
+		expr = expr_new(p, JQ_ARITHMETIC, parse_term(p));
+		return expr->left ? expr : NULL;
+	}
 	if (parse_token(p, ".")) {
 		expr = expr_new(p, JQ_IDENTITY, NULL);
 		if (*p->scan.pos == '"' || name_len(p->scan.pos) > 0)
@@ -313,30 +470,25 @@ static struct jq_expr *parse_primary(struct parser *p)
 		return parse_array(p);
 	if (parse_token(p, "("))
 		return parse_until(p, ")");
-	if (parse_token(p, "if"))
-		return parse_conditional(p);
-	if (parse_token(p, "$"))
-		return parse_name(p, &name) ? expr_new(p, JQ_VARIABLE, NULL) : NULL;
-	if (parse_token(p, "@")) {
-		expr = expr_new(p, JQ_OTHER, NULL);
-		return parse_name(p, &expr->name) ? expr : NULL;
-	}
-	if (name_len(p->scan.pos) > 0 && !parser_is_at(p, "null") && !parser_is_at(p, "true") &&
-	    !parser_is_at(p, "false"))
-		return parse_call(p);
-	expr = expr_new(p, JQ_LITERAL, NULL);
-	return json_value(&p->scan, &expr->literal, NULL) == 0 ? expr : NULL;
+	if (parse_token(p, "@"))
+		return parse_format(p);
+	if (!parse_token(p, "$"))
+		return parse_named(p);
+	expr = expr_new(p, JQ_VARIABLE, NULL);
+	p->scan.pos += name_len(p->scan.pos);
+	expr->name = (struct str){start, (size_t)(p->scan.pos - start)};
+	return expr;
 }
 
 static struct jq_expr *parse_term(struct parser *p)
 {
-	json_peek(&p->scan);
+	parser_peek(p);
 
 	const char *start = p->scan.pos;
 	struct jq_expr *expr = parser_grow(p) ? parse_primary(p) : NULL;
 
 	while (expr) {
-		char suffix = *p->scan.pos;
+		char suffix = parser_peek(p);
 
 		expr_finish(p, expr, start);
 		if (suffix != '.' && suffix != '[' && suffix != '?')
@@ -344,10 +496,12 @@ static struct jq_expr *parse_term(struct parser *p)
 		p->scan.pos++;
 		if (!parser_grow(p))
 			return NULL;
-		if (suffix == '.')
-			expr = parse_member(p, expr);
-		else if (suffix == '[')
+		if (suffix == '?')
+			expr->is_optional = true;
+		else if (suffix == '[' || parse_opaque_token(p, "["))
 			expr = parse_subscript(p, expr);
+		else
+			expr = parse_member(p, expr);
 	}
 	return expr;
 }
@@ -374,6 +528,12 @@ static struct jq_expr *parse_expr(struct parser *p, enum precedence lowest)
 {
 	struct jq_expr *expr = parse_term(p);
 
+	if (expr && parse_opaque_token(p, "as")) {
+		expr = parse_pattern(p, expr);
+		if (expr && parse_token(p, "|"))
+			expr->right = parse_expr(p, PIPE);
+		return expr && expr->right ? expr : NULL;
+	}
 	while (expr) {
 		const struct jq_operator *op = parse_operator(p, lowest);
 
@@ -390,122 +550,71 @@ static struct jq_expr *parse_expr(struct parser *p, enum precedence lowest)
 	return expr;
 }
 
-static struct jq_expr *parse_rest(struct parser *p, const char *start)
-{
-	struct jq_expr *expr = expr_new(p, JQ_OTHER, NULL);
-
-	expr->source = str_of(start);
-	return expr;
-}
-
 static struct jq_expr *parse_stages(struct parser *p)
 {
-	const char *start = p->scan.pos;
-	struct jq_expr *stage = parse_expr(p, COMMA), *pipe;
+	struct jq_expr *expr = parse_expr(p, COMMA);
+	const bool is_opaque = p->is_opaque;
 
-	if (stage && json_peek(&p->scan) == '\0')
-		return stage;
-	if (!stage || !parse_operator(p, PIPE))
-		return parse_rest(p, start);
-	pipe = expr_new(p, JQ_PIPE, stage);
-	pipe->right = parse_stages(p);
-	return pipe;
+	if (expr && parse_operator(p, PIPE)) {
+		expr = expr_new(p, JQ_PIPE, expr);
+		expr->right = parse_stages(p);
+	} else if (parser_peek(p) != '\0') {
+		expr = NULL;
+	}
+	if (expr && !is_opaque)
+		return expr;
+
+	struct jq_expr *other = expr_new(p, JQ_OTHER, NULL);
+
+	other->opaque = expr;
+	return other;
 }
 
 struct jq_expr *jq_syntax_parse(struct arena *arena, const char *program)
 {
-	struct parser p = {.scan = json_scan_of(str_of(program)), .arena = arena};
+	struct parser p = {.scan = json_scan_of(str_of(program)),
+			   .arena = arena,
+			   .is_opaque = !utf8_is_valid(str_of(program))};
 
-	return utf8_is_valid(str_of(program)) ? parse_stages(&p) : parse_rest(&p, program);
+	return parse_stages(&p);
 }
 
-/* ---- Without a tree ----------------------------------------------------------------------- */
+/* ---- Searching ---------------------------------------------------------------------------- */
 
-struct lexer {
-	const char *pos, *end;
-	int depth;               /* of all brackets */
-	uint64_t interpolations; /* a stack of open parentheses; 1: it continues a string */
-};
-
-/* A name with its dot or dollar sign, a comparison, or one character; a quote for a part of a
- * string. Null at the end. */
-static struct str lexer_next(struct lexer *l)
+bool jq_syntax_is_among(struct str name, const char *names)
 {
-	while (l->pos < l->end && (json_is_space(*l->pos) || *l->pos == '#'))
-		l->pos += *l->pos == '#' ? strcspn(l->pos, "\n") : 1;
-	if (l->pos >= l->end)
-		return STR_NULL;
-
-	const char *start = l->pos++;
-	const bool is_text = *start == '"' || (*start == ')' && l->interpolations & 1);
-
-	l->depth += (strchr("([{", *start) != NULL) - (strchr(")]}", *start) != NULL);
-	if (*start == '(')
-		l->interpolations <<= 1;
-	else if (*start == ')')
-		l->interpolations >>= 1;
-	else if (*start == '.' || *start == '$')
-		l->pos += name_len(l->pos);
-	else if (strchr("=!<>", *start) && *l->pos == '=')
-		l->pos++;
-	else if (name_len(start) > 0)
-		l->pos = start + name_len(start);
-	if (!is_text)
-		return (struct str){start, (size_t)(l->pos - start)};
-	while (l->pos < l->end && *l->pos != '"' && strncmp(l->pos, "\\(", 2) != 0)
-		l->pos += *l->pos == '\\' && l->pos[1] ? 2 : 1;
-	if (l->pos < l->end && *l->pos++ == '\\') {
-		l->pos++;
-		l->depth++;
-		l->interpolations = l->interpolations << 1 | 1;
-		return STR_LIT("(");
-	}
-	return STR_LIT("\"");
-}
-
-static bool token_is_among(struct str token, const char *words)
-{
-	for (const char *word = words; *word; word += strspn(word, " ")) {
+	for (const char *word = names; *word; word += strspn(word, " ")) {
 		const size_t len = strcspn(word, " ");
 
-		if (str_eq(token, (struct str){word, len}))
+		if (str_eq(name, (struct str){word, len}))
 			return true;
 		word += len;
 	}
 	return false;
 }
 
-static int syntax_count(struct str source, const char *words, int depth_max)
+static bool expr_may_call(const struct jq_expr *expr, const char *names)
 {
-	struct lexer l = {source.data, source.data + source.len, 0, 0};
-	int count = 0;
-
-	for (struct str token = lexer_next(&l); token.data; token = lexer_next(&l))
-		count += l.depth <= depth_max && token_is_among(token, words);
-	return count;
-}
-
-int jq_syntax_count(struct str source, const char *words)
-{
-	return syntax_count(source, words, INT_MAX);
-}
-
-bool jq_syntax_has_outer_word(struct str source, const char *words)
-{
-	return syntax_count(source, words, 0) > 0;
-}
-
-bool jq_syntax_has_member(struct str source)
-{
-	struct lexer l = {source.data, source.data + source.len, 0, 0};
-	bool follows_term = false;
-
-	for (struct str token = lexer_next(&l); token.data; token = lexer_next(&l)) {
-		const char first = token.data[0];
-
-		if (first == '.' && !follows_term && (token.len > 1 || strspn(l.pos, "[\"") > 0))
+	if (!expr)
+		return false;
+	if (expr->kind == JQ_OTHER)
+		return !expr->opaque || expr_may_call(expr->opaque, names);
+	for (const struct jq_item *item = expr->items; item; item = item->next) {
+		if (expr_may_call(item->value, names))
 			return true;
-		follows_term = strchr("$.)]?\"", first) != NULL;
 	}
-	return false;
+	return (expr->kind >= JQ_CALL && jq_syntax_is_among(expr->name, names)) ||
+	       expr_may_call(expr->left, names) || expr_may_call(expr->right, names);
+}
+
+bool jq_syntax_may_call(const char *program, const char *names)
+{
+	struct arena arena;
+
+	arena_init(&arena);
+
+	const bool may_call = expr_may_call(jq_syntax_parse(&arena, program), names);
+
+	arena_fini(&arena);
+	return may_call;
 }

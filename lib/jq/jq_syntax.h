@@ -1,12 +1,13 @@
 /* The syntax tree of a jq program, which libjq does not expose. jq_fast.h evaluates it, and the
  * other modules of this folder analyze it.
  *
- * The parser knows paths, constants, operators, assignments, constructors, conditionals and calls,
- * but not what binds a name (def, as, reduce). The pipe has jq's lowest precedence, so what follows
- * one cannot change the meaning of what precedes it: from the first stage that is not understood,
- * the rest of the program becomes one JQ_OTHER. A JQ_CALL therefore names a builtin.
+ * Paths, constants, operators, assignments, constructors, conditionals and calls mean the same in
+ * every version of jq. Other syntax, such as what binds a name (def, as, reduce), is opaque. The
+ * pipe has jq's lowest precedence, so what follows one cannot change the meaning of what precedes
+ * it: from the first stage with opaque syntax, the rest of the program becomes one JQ_OTHER.
+ * Outside of it, a JQ_CALL therefore names a builtin. The tree inside shows the program's form,
+ * but is not exact enough to be evaluated.
  *
- * `?` only affects errors, which are left to libjq, and has no node.
  * Source: jq's src/lexer.l and src/parser.y. */
 #ifndef KAVKA_JQ_JQ_SYNTAX_H
 #define KAVKA_JQ_JQ_SYNTAX_H
@@ -15,14 +16,14 @@
 #include "json/scan.h"
 
 enum jq_expr_kind {
-	JQ_OTHER, /* only its source is known, and the `name` of a format such as @csv */
+	JQ_OTHER, /* `opaque` */
 	JQ_IDENTITY,
 	JQ_LITERAL,
-	JQ_VARIABLE,
-	JQ_MEMBER,  /* left.name */
-	JQ_ELEMENT, /* left[index] */
-	JQ_INDEX,   /* left[right] */
-	JQ_ITERATE, /* left[] */
+	JQ_VARIABLE, /* `name`, with its dollar sign */
+	JQ_MEMBER,   /* left.name */
+	JQ_ELEMENT,  /* left[index] */
+	JQ_INDEX,    /* left[right] */
+	JQ_ITERATE,  /* left[] */
 	JQ_PIPE,
 	JQ_COMMA,
 	JQ_ALTERNATIVE,
@@ -35,7 +36,9 @@ enum jq_expr_kind {
 	JQ_OBJECT,     /* items with distinct keys */
 	JQ_ARRAY,      /* [left]; NULL for [] */
 	JQ_STRING,     /* with interpolation: the concatenation of the items */
-	JQ_CALL,       /* name(items) */
+	JQ_TRY,        /* opaque: try left catch right */
+	JQ_BIND,       /* opaque: left as ITEM | right, or def ITEM: left; right */
+	JQ_CALL,       /* name(items), or a format such as @csv */
 
 	/* calls that have a kind of their own */
 	JQ_SELECT,
@@ -59,6 +62,8 @@ struct jq_expr {
 	struct str source; /* its text in the program; null if it is implied */
 	struct jq_expr *left, *right;
 	struct jq_item *items;
+	struct jq_expr *opaque; /* JQ_OTHER; NULL if it is too large, or not understood */
+	bool is_optional;       /* an error ends its outputs, as with `?` */
 	struct str name;
 	size_t index;
 	struct json_value literal; /* a scalar; a string is decoded */
@@ -76,24 +81,13 @@ struct jq_item {
 	struct jq_item *next;
 };
 
-/* `program` must have been accepted by libjq. The tree is in `arena`, and borrows `program`. Its
- * size is bounded, so it can be walked recursively. */
+/* The tree is meaningful only if libjq accepts `program`. It is in `arena`, and borrows
+ * `program`. Its size is bounded, so it can be walked recursively. */
 struct jq_expr *jq_syntax_parse(struct arena *arena, const char *program);
 
-/* These look at tokens, and so also serve for a JQ_OTHER. They skip comments and the text of
- * strings, but not their interpolations. */
-
-/* How often the source has one of the `words`, which blanks separate, as a token. */
-int jq_syntax_count(struct str source, const char *words);
-
-static inline bool jq_syntax_has_word(struct str source, const char *words)
-{
-	return jq_syntax_count(source, words) > 0;
-}
-
-/* The same outside of all brackets. */
-bool jq_syntax_has_outer_word(struct str source, const char *words);
-/* Whether it has a path that begins at an input, as .id does and $headers.id does not. */
-bool jq_syntax_has_member(struct str source);
+/* Whether `name` is one of the `names`, which blanks separate. */
+bool jq_syntax_is_among(struct str name, const char *names);
+/* Whether the program may call one of these functions. */
+bool jq_syntax_may_call(const char *program, const char *names);
 
 #endif

@@ -60,7 +60,7 @@ struct jq_program {
 
 	/* of the current record */
 	struct arena arena;
-	bool only_selects;
+	enum jq_use use;
 	struct str reduced; /* libjq's input, if it is less than the value */
 	struct out text, restored;
 	size_t output_count;
@@ -438,28 +438,37 @@ static int jq_program_replace(struct jq_program *p, const struct record_view *vi
 	return 0;
 }
 
+/* Whether a tombstone has nothing that the expression could work on. */
+static bool jq_program_needs_members(const struct jq_program *p)
+{
+	return p->intent.read == JQ_SUBJECT_MEMBER && !p->intent.tests_null;
+}
+
 /* Appends the result, if any, of one output. `text` is that of JQ_TEXT and JQ_JSON. */
 static int jq_program_add(struct jq_program *p, const struct record_view *view,
 			  enum jq_verdict verdict, struct str text, struct err *err)
 {
-	const bool is_tombstone = !view->record->value.data;
-	const bool expects_value = p->intent.read == JQ_SUBJECT_MEMBER && !p->intent.names_null;
-	const bool keeps_tombstone =
-		p->options.is_stored || (p->options.refuses_tombstones && expects_value);
-	const bool passes =
-		verdict == JQ_TRUE || verdict == JQ_PASS || (is_tombstone && keeps_tombstone);
+	const bool is_boolean = verdict == JQ_TRUE || verdict == JQ_FALSE;
 
-	if ((verdict == JQ_TRUE || verdict == JQ_FALSE) && p->intent.ends_in_path &&
-	    !p->only_selects)
+	if (p->use == JQ_USE_MATCH) {
+		verdict = verdict == JQ_FALSE || verdict == JQ_NULL || verdict == JQ_DROP ? JQ_DROP
+											  : JQ_PASS;
+	} else if (is_boolean && p->intent.is_condition) {
+		verdict = verdict == JQ_TRUE ? JQ_PASS : JQ_DROP;
+	} else if (is_boolean && p->use == JQ_USE_ACT) {
 		return err_set(err, E_CLOSED,
-			       "the path yields a boolean: write 'select(%s)' to filter by it, or "
-			       "'%s | tostring' for its value",
+			       "the expression yields a boolean, but is no condition: write "
+			       "'select(%s)' to filter by it, or '%s | tostring' for its value",
 			       p->options.expression, p->options.expression);
-	if (verdict == JQ_DROP || verdict == JQ_FALSE || (passes && p->has_passed) ||
-	    (verdict == JQ_NULL && p->only_selects))
-		return 0;
-	/* A condition that jq_intent_of() did not recognize. */
-	if (verdict == JQ_TRUE && is_tombstone && expects_value)
+	} else if (is_boolean) {
+		text = str_of(verdict == JQ_TRUE ? "true" : "false");
+		verdict = JQ_JSON;
+	}
+
+	const bool keeps_tombstone = p->options.is_stored || jq_program_needs_members(p);
+	const bool passes = verdict == JQ_PASS || (!view->record->value.data && keeps_tombstone);
+
+	if (verdict == JQ_DROP || (passes && p->has_passed))
 		return 0;
 	if (p->result_count == JQ_RESULTS_MAX)
 		return err_set(err, E_CLOSED, "more than %d results for one record",
@@ -552,6 +561,29 @@ static void jq_explain_text(struct str value, struct err *err)
 			error.text, why.text);
 }
 
+/* Whether a text that is not JSON begins with {", [{ or [", unlike a log line. */
+static bool jq_is_damaged_json(struct str text)
+{
+	struct json_scan scan = json_scan_of(utf8_without_bom(text));
+	const char first = json_peek(&scan);
+
+	if (first != '{' && first != '[')
+		return false;
+	scan.pos++;
+	return json_peek(&scan) == '"' || (first == '[' && json_peek(&scan) == '{');
+}
+
+/* As a string, damaged JSON would pass through an edit such as del(.email?) unchanged. */
+static int jq_program_check_text(const struct jq_program *p, struct str text, struct err *err)
+{
+	if (p->use != JQ_USE_ACT || p->intent.read == JQ_SUBJECT_OTHER || !jq_is_damaged_json(text))
+		return 0;
+	if (json_check(text, err) < 0)
+		err_add(err, E_MALFORMED,
+			"the value is invalid JSON (--value-format string reads it as text)");
+	return E_MALFORMED;
+}
+
 /* Evaluates the expression with libjq, on p->reduced unless that is null. */
 static int jq_program_interpret(struct jq_program *p, const struct record_view *view,
 				const struct serde_text *key, const struct serde_text *whole,
@@ -562,10 +594,18 @@ static int jq_program_interpret(struct jq_program *p, const struct record_view *
 
 	const struct str text = str_is_null(p->reduced) ? whole->text : p->reduced;
 	const jv value = jq_value_mark_input(jq_program_parse(p, text, whole->is_json));
+	const bool is_text = whole->is_json && libjq.jv_get_kind(value) == JV_KIND_STRING;
+	int rc = is_text ? jq_program_check_text(p, text, err) : 0;
+
+	if (rc < 0) {
+		libjq.jv_free(value);
+		return rc;
+	}
+
 	const jv input = p->uses_variables ? jq_program_input(p, view, libjq.jv_copy(value), key)
 					   : libjq.jv_copy(value);
-	int rc = jq_program_start(p, input, err);
 
+	rc = jq_program_start(p, input, err);
 	if (rc == 0)
 		rc = jq_program_collect(p, view, value, err);
 
@@ -577,8 +617,7 @@ static int jq_program_interpret(struct jq_program *p, const struct record_view *
 			     "are exact, such as '.id == N', '{id}' and '\"\\(.id)\"'",
 			     STR(rounded));
 	}
-	if (rc == E_MALFORMED && err && whole->is_json &&
-	    libjq.jv_get_kind(value) == JV_KIND_STRING)
+	if (rc == E_MALFORMED && err && is_text)
 		jq_explain_text(text, err);
 	libjq.jv_free(value);
 	return rc;
@@ -618,23 +657,23 @@ static int jq_program_evaluate(struct jq_program *p, const struct record_view *v
 /* Whether the expression's conditions are known to drop a tombstone. */
 static bool jq_program_drops_tombstone(const struct jq_program *p)
 {
-	const bool tests_member = p->intent.tested == JQ_SUBJECT_MEMBER ||
-				  (p->only_selects && p->intent.read == JQ_SUBJECT_MEMBER);
-
-	return tests_member && !p->intent.names_null;
+	return jq_program_needs_members(p) &&
+	       (p->intent.tested == JQ_SUBJECT_MEMBER || p->use == JQ_USE_MATCH);
 }
 
-/* Most functions fail on null. A tombstone then fails a condition, and passes through an edit. */
+/* Most functions fail on null. A tombstone then fails a condition, and passes through an edit. The
+ * error stands if the expression has provided for null itself, or does not read the value. */
 static int jq_program_excuse_tombstone(struct jq_program *p, const struct record_view *view,
 				       struct err *err)
 {
-	const bool is_condition = p->intent.tested != JQ_SUBJECT_OTHER;
+	const bool drops = p->intent.tested != JQ_SUBJECT_OTHER || p->use == JQ_USE_MATCH;
 
-	if (is_condition ? p->intent.names_null : !p->options.is_stored)
+	if (p->intent.read == JQ_SUBJECT_OTHER ||
+	    (p->intent.tests_null && (drops || !p->options.is_stored)))
 		return E_MALFORMED;
 	if (err)
 		*err = (struct err){0};
-	return is_condition ? 0 : jq_program_add(p, view, JQ_PASS, STR_NULL, err);
+	return drops ? 0 : jq_program_add(p, view, JQ_PASS, STR_NULL, err);
 }
 
 static int jq_program_process(struct jq_program *p, const struct record_view *view, struct err *err)
@@ -682,22 +721,13 @@ static int jq_program_process(struct jq_program *p, const struct record_view *vi
 	return rc < 0 ? err_add(err, rc, "--jq") : (int)p->result_count;
 }
 
-int jq_program_run(struct jq_program *p, const struct record_view *view,
+int jq_program_run(struct jq_program *p, enum jq_use use, const struct record_view *view,
 		   const struct record_view **results, struct err *err)
 {
-	p->only_selects = false;
+	p->use = use;
 
 	const int count = jq_program_process(p, view, err);
 
 	*results = p->results;
 	return count;
-}
-
-int jq_program_match(struct jq_program *p, const struct record_view *view, struct err *err)
-{
-	p->only_selects = true;
-
-	const int count = jq_program_process(p, view, err);
-
-	return MIN(count, 1);
 }

@@ -4,17 +4,19 @@
  * for a tombstone. $key, $headers, $all_headers, $topic, $partition, $offset and $timestamp hold
  * the rest of the record. Each output of the expression is one result:
  *
- *	true, or the input	the record, byte for byte, at most once
- *	any other false		none
+ *	the input		the record, byte for byte, at most once
+ *	true, of a condition	the same
+ *	false, of a condition	none
  *	null			a record without a value
  *	a string		a record with that text as its value
  *	anything else		a record with compact JSON as its value
  *
- * A boolean from a bare path is an error, since it may be meant as a value or as a condition. So is
- * a record in which libjq would round an integer (jq_rounding.h).
+ * The form of the expression decides whether it is a condition (jq_intent.h). A record in which
+ * libjq would round an integer is an error (jq_rounding.h).
  *
  * A tombstone has no members, although to jq they are all null and so less than any number. It
- * fails a condition on one, unless the expression names null (jq_intent.h).
+ * fails a condition on one, and passes through an edit of one, unless the expression tests its
+ * input for null.
  *
  * Records that jq_fast.h can decide do not reach libjq's interpreter, and of the others it sees
  * what jq_members.h leaves. The findings of jq_schema.h are logged as warnings.
@@ -42,11 +44,17 @@ struct jq_options {
 	 * through an edit, and these are errors: null for a record that has a value, a new value
 	 * for a binary one, and any computed number beyond 2^53. */
 	bool is_stored;
-	/* The output refuses tombstones. One then passes through an edit that reads its members
-	 * without naming null, which would disguise it as a value. */
-	bool refuses_tombstones;
 	/* Polled from a signal handler during a long evaluation; may be NULL. */
 	bool (*is_interrupted)(void);
+};
+
+/* What the caller does with the results. */
+enum jq_use {
+	JQ_USE_PRINT,
+	/* It writes them, commits them or runs a command, so these are errors: a boolean that is no
+	 * condition's, which may be meant as one, and a value that is damaged JSON. */
+	JQ_USE_ACT,
+	JQ_USE_MATCH, /* it only counts them, so false and null are no results */
 };
 
 struct jq_program;
@@ -57,11 +65,8 @@ MUST_USE int jq_program_new(struct jq_program **out, const struct jq_options *op
 void jq_program_free(struct jq_program *p); /* NULL is fine */
 
 /* As selector_run(). E_MALFORMED and the errors of serde_decode() concern this record. After
- * E_INTERRUPTED and E_CLOSED (halt, halt_error, a limit or a boolean path) the run must end. */
-MUST_USE int jq_program_run(struct jq_program *p, const struct record_view *view,
+ * E_INTERRUPTED and E_CLOSED (halt, halt_error, a limit or a boolean) the run must end. */
+MUST_USE int jq_program_run(struct jq_program *p, enum jq_use use, const struct record_view *view,
 			    const struct record_view **results, struct err *err);
-/* As selector_match(), with the same errors. */
-MUST_USE int jq_program_match(struct jq_program *p, const struct record_view *view,
-			      struct err *err);
 
 #endif

@@ -80,7 +80,7 @@ struct str key_match_stored(const struct key_match *m)
 static bool key_match_escaped(struct key_match *m, struct str key)
 {
 	const bool has_letters =
-		m->options->greps_unescaped && key.len > 0 && memchr(key.data, '\\', key.len);
+		!m->options->keeps_escapes && key.len > 0 && memchr(key.data, '\\', key.len);
 
 	if (!has_letters && !m->has_escapes)
 		return false;

@@ -2,11 +2,11 @@
 
 #include "base/mem.h"
 #include "base/warning.h"
+#include "jq/jq_intent.h"
 #include "schema/internal_record.h"
 #include "json/letters.h"
 #include "schema/record_id.h"
 #include "selector/grep.h"
-#include "selector/jq_key.h"
 #include "selector/key_match.h"
 
 #include <inttypes.h>
@@ -30,7 +30,8 @@ struct selector {
 	const char *text_option[2];
 	struct header_condition *headers;
 	size_t header_count;
-	struct jq_program *jq; /* NULL: none */
+	struct jq_program *jq;   /* NULL: none */
+	enum jq_subject jq_read; /* of the value */
 };
 
 /* `text` may be NULL. */
@@ -86,15 +87,16 @@ static bool is_text(const char *operand)
 	return operand && !strstr(operand, "\\x") && !strstr(operand, "\\0");
 }
 
-static const char *text_option_of(const struct selector_options *o, enum serde_part part)
+static const char *text_option_of(const struct selector *s, enum serde_part part)
 {
+	const struct selector_options *o = &s->options;
 	const enum deserializer as = part == SERDE_KEY ? o->jq.key_as : o->jq.value_as;
 	const char *jq = o->jq.expression ? o->jq.expression : "";
 
 	if (o->ignores_registry || as != AS_BYTES ||
 	    (serde_has(o->jq.serde, part) && !serde_is_implied(o->jq.serde, part)))
 		return NULL;
-	if (part == SERDE_KEY ? strstr(jq, "$key") != NULL : jq_reads_value_member(jq))
+	if (part == SERDE_KEY ? strstr(jq, "$key") != NULL : s->jq_read == JQ_SUBJECT_MEMBER)
 		return "--jq";
 	if (part == SERDE_VALUE)
 		return is_text(o->grep) ? "--grep" : NULL;
@@ -116,8 +118,11 @@ int selector_new(struct selector **out, const struct selector_options *options, 
 	s = xcalloc(1, sizeof(*s));
 	s->options = *options;
 	arena_init(&s->scratch);
+	if (options->jq.expression)
+		s->jq_read = jq_intent_of(options->jq.expression).read;
 	for (enum serde_part part = SERDE_KEY; part <= SERDE_VALUE; part++)
-		s->text_option[part] = text_option_of(options, part);
+		s->text_option[part] = text_option_of(s, part);
+	selector_set_acting(s, options->is_acting);
 	rc = selector_compile(s, &s->options, err);
 	if (rc < 0)
 		selector_free(s);
@@ -141,13 +146,32 @@ void selector_free(struct selector *s)
 	free(s);
 }
 
+static bool selector_needs_decoded_value(const struct selector *s)
+{
+	return s->options.is_acting && !s->options.names_value_format &&
+	       (s->options.grep || s->jq_read != JQ_SUBJECT_OTHER);
+}
+
+void selector_set_acting(struct selector *s, bool is_acting)
+{
+	if (!s)
+		return;
+	s->options.is_acting = is_acting;
+	serde_require_decoded_values(s->options.jq.serde, selector_needs_decoded_value(s));
+}
+
+bool selector_jq_can_drop(const char *expression)
+{
+	return expression && jq_intent_of(expression).can_drop;
+}
+
 /* 1, 0 or an error. Only a miss with an escaped letter is searched again. */
 static int selector_search(struct selector *s, struct grep *pattern, struct str text,
 			   const struct record_view *view, struct err *err)
 {
 	int rc = grep_field(pattern, text, view->record->offset, err);
 
-	if (rc != 0 || !s->options.greps_unescaped || text.len == 0 ||
+	if (rc != 0 || s->options.keeps_escapes || text.len == 0 ||
 	    !grep_may_find_unescaped(pattern, text))
 		return rc;
 	arena_reset(&s->scratch);
@@ -242,6 +266,14 @@ struct str selector_stored_key(const struct selector *s)
 	return key_match_stored(s->exact_key);
 }
 
+/* Whether the value would be judged as the bytes of a serializer, for lack of a registry. */
+static bool selector_lacks_registry(const struct selector *s, const struct record_view *view)
+{
+	return selector_needs_decoded_value(s) && !s->options.has_registry &&
+	       view->record->value.data && record_id_is_present(view->record, SERDE_VALUE) &&
+	       !internal_record_family(view->topic, NULL);
+}
+
 /* The conditions that precede --jq: 1, 0 or an error. */
 static int selector_test(struct selector *s, const struct record_view *view, struct err *err)
 {
@@ -251,6 +283,12 @@ static int selector_test(struct selector *s, const struct record_view *view, str
 		rc = selector_match_header(s, &s->headers[i], view, err);
 	if (rc > 0)
 		rc = selector_match_key(s, view, err);
+	if (rc > 0 && selector_lacks_registry(s, view))
+		return err_set(err, E_CLOSED,
+			       "the value seems to have a schema id, so %s needs it decoded: add "
+			       "--registry URL or --value-format, or --no-registry for its stored "
+			       "bytes",
+			       s->options.grep ? "--grep" : "--jq");
 	if (rc > 0)
 		rc = selector_grep(s, SERDE_VALUE, view, err);
 	if (rc <= 0 || !s->jq)
@@ -266,12 +304,16 @@ int selector_run(struct selector *s, const struct record_view *view,
 	const int rc = s ? selector_test(s, view, err) : 1;
 
 	*results = view;
-	return rc > 0 && s && s->jq ? jq_program_run(s->jq, view, results, err) : rc;
+	if (rc <= 0 || !s || !s->jq)
+		return rc;
+	return jq_program_run(s->jq, s->options.is_acting ? JQ_USE_ACT : JQ_USE_PRINT, view,
+			      results, err);
 }
 
 int selector_match(struct selector *s, const struct record_view *view, struct err *err)
 {
+	const struct record_view *results;
 	const int rc = selector_test(s, view, err);
 
-	return rc > 0 && s->jq ? jq_program_match(s->jq, view, err) : rc;
+	return rc > 0 && s->jq ? jq_program_run(s->jq, JQ_USE_MATCH, view, &results, err) : rc;
 }

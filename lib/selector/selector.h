@@ -27,9 +27,13 @@ struct selector_options {
 	size_t grep_header_count;
 	/* Also match a header as field_header_text() gives it, and a key as a terminal shows it. */
 	bool is_readable;
-	bool greps_unescaped; /* also match JSON as json/letters.h gives it */
+	bool keeps_escapes; /* do not also match JSON as json/letters.h gives it */
 	/* For the warning about text that is compared with serialized data. */
 	bool has_registry, ignores_registry;
+	/* The run writes, commits or runs a command. It fails on a value with a schema id that --jq
+	 * or --grep would judge undecoded, unless `names_value_format`; also see JQ_USE_ACT. */
+	bool is_acting;
+	bool names_value_format;
 	struct jq_options jq;
 };
 
@@ -41,15 +45,23 @@ MUST_USE int selector_new(struct selector **out, const struct selector_options *
 			  struct err *err);
 void selector_free(struct selector *s); /* NULL is fine */
 
+/* Changes options.is_acting. `s` may be NULL. */
+void selector_set_acting(struct selector *s, bool is_acting);
+
+/* Whether a jq expression may drop a record, as `.a > 1` and `.items[]` may and `del(.a)` cannot.
+ * True if that is not known; false for NULL. Needs no libjq. */
+bool selector_jq_can_drop(const char *expression);
+
 /* Returns the number of results, 0 if the record is not selected. They differ from `view` in their
  * value at most, and are borrowed until the next call. A NULL selector returns `view` itself.
- * Errors: E_TOO_LARGE if a search exceeds PCRE2's limits, and those of jq_program_run(). The caller
- * adds topic, partition and offset to the message. */
+ * Errors: E_TOO_LARGE if a search exceeds PCRE2's limits, E_CLOSED if a value needs a registry and
+ * there is none, and those of jq_program_run(). The caller adds topic, partition and offset to
+ * the message. */
 MUST_USE int selector_run(struct selector *s, const struct record_view *view,
 			  const struct record_view **results, struct err *err);
 
-/* The same for a command that only selects: 1, 0 or an error. Here a bare path of --jq is a
- * condition, which fails on false, null and a tombstone. */
+/* The same for a command that only selects: 1, 0 or an error. Here any --jq is a
+ * condition, which fails on false and null. */
 MUST_USE int selector_match(struct selector *s, const struct record_view *view, struct err *err);
 
 /* Applies only the conditions on the key: 1, 0, or an error as above. `s` may be NULL. */

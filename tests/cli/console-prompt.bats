@@ -218,6 +218,15 @@ is_accounted_for()
 	[ "$(k consumer "$T" --group "$T" --max-messages 1)" = 20 ]
 }
 
+@test "console: a group does not commit past a record that its filter fails on" {
+	k producer "$T" <<<'{"id":1,'
+	console --command-property auto.offset.reset=earliest
+	enter '\filter --jq .id?==1'
+	enter "\\group $T" 'invalid JSON*Press Enter to retry'
+	enter '\group' 'left group'
+	[ "$(k consumer "$T" --group "$T" --from-beginning --exit -f %o)" = 0 ]
+}
+
 @test "console: a group pauses at a record that its filter needs the registry for" {
 	k producer "$T" --value-format hex <<<000000000102
 	console --registry "http://127.0.0.1:$("$support_dir/free-ports" 1)" \

@@ -53,17 +53,19 @@ avro_order()
 	done
 }
 
-@test "decoding: without a registry, a filter for text warns once in every command" {
+@test "decoding: without a registry, a filter for text warns once" {
 	avro_order
 	avro_order
 	unset KAVKA_REGISTRY_URL
-	for line in "consumer $T -e" "copy $T $T-copy --offset beginning" ${LOG:+"cat $LOG"}; do
+	for line in "consumer $T -e" ${LOG:+"cat $LOG"}; do
 		read -ra words <<<"$line"
 		for filter in '--jq=.id? > 100' --grep=500 '--key={"id":7}' --grep-key=7; do
 			run -0 "$KAVKA_BIN" "${words[@]}" "$filter"
 			[ "$(grep -c 'sees the stored bytes.*--registry URL' <<<"$output")" = 1 ]
 		done
 	done
+	run -0 k copy "$T" "$T-copy" --grep-key=7
+	out_has 'sees the stored bytes'
 	run ! k wait --topic "$T" --records 1 --since 1h --timeout 20s --jq '.id > 100'
 	out_has 'sees the stored bytes'
 	for filter in '--grep=\xff' --grep=12 '--jq=$headers.a == "b.c"' '--jq=. == null'; do
@@ -159,6 +161,12 @@ avro_order()
 	enter '\tombstone [a]' 'omit the brackets'
 	enter '\tombstone 0@6' 'has no key'
 	enter "\\tombstone '0@0'" '0@7 ?0@0? (null)'
+}
+
+@test "console: --grep finds what JSON escapes" {
+	printf '%s\n' '{"path":"jp\/east"}' '{"path":"no"}' | put "$T"
+	console --grep jp/east
+	sees_like '*0@0*1 match*'
 }
 
 @test "console: a filter ignores the spacing of JSON, and keeps backslashes" {

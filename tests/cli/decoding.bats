@@ -158,6 +158,45 @@ all_select()
 	err_has "the value is not text"
 }
 
+@test "decoding: a job does not judge a value with an unknown id, unless a format is named" {
+	orders
+	k producer "$T" --value-format hex <<<007fffffff04
+	for filter in '--jq=del(.email?)' --grep=id; do
+		run -1 k copy "$T" "$T-$RANDOM$RANDOM" "$filter"
+		out_has "offset 2"
+		run -1 consumer_ -G "$T-$RANDOM$RANDOM" "$filter"
+		out_has "$T-0@2"
+		[[ $output != *"shown as it is stored"* ]]
+		consumer_ "$filter" -f %o
+	done
+	k copy "$T" "$T-masked" --jq 'del(.email?)' --dead-letter "$T-dead"
+	[ "$(k consumer "$T-dead" --exit --output hex)" = "$(consumer_ --output hex | tail -1)" ]
+	k copy "$T" "$T-auto" --grep id --value-format auto
+	k copy "$T" "$T-keys" --jq 'select($offset > 0)'
+}
+
+@test "decoding: without a registry, a job does not judge a value with a schema id" {
+	orders
+	unset KAVKA_REGISTRY_URL
+	for filter in '--jq=del(.email?)' --grep=id; do
+		run -1 k copy "$T" "$T-to" "$filter" --dead-letter "$T-dead"
+		out_has "--registry URL"
+		run -1 consumer_ -G "$T" "$filter" --skip-message-on-error
+		out_has "--registry URL"
+	done
+	k copy "$T" "$T-plain"
+	k copy "$T" "$T-bytes" --grep . --no-registry
+	[ "$(k consumer "$T-bytes" --exit -f %o)" = 01 ]
+}
+
+@test "decoding: a sum of decimals keeps their scale" {
+	k producer "$T" --value-format avro --value-schema "$ORDER" <<<'{"id":1,"amount":463.34}'
+	k copy "$T" "$T-to" --jq '.amount += 4.95'
+	[ "$(k consumer "$T-to" --exit)" = '{"id":1,"amount":468.29}' ]
+	run -1 k copy "$T" "$T-third" --jq '.amount /= 3'
+	out_has "would be rounded"
+}
+
 @test "decoding: binary numbers that resemble ids do not cost a request each" {
 	# then_known TOPIC STEP [KEY]: 60 long keys whose ids are STEP apart, and then an Avro key,
 	# by default of the same size.

@@ -75,7 +75,7 @@ is_gone() { [[ "$(ps -o stat= -p "$(<"$1")")" != [RSD]* ]]; }
 
 @test "exec: a record fails if --jq turns its value into null" {
 	printf '%s\n' '{"paid":1}' '{}' '{"paid":3}' | kav_b producer "$T" -p 0
-	run -0 each cat --no-commit --jq '(.paid) // false'
+	run -0 each cat --no-commit --jq '(.paid) // empty'
 	out $'1\n3'
 	for filter in .paid '.paid // (0, null)'; do
 		run -1 --separate-stderr each cat --no-commit --batch 5 --jq "$filter"

@@ -26,13 +26,21 @@ consume() { kav_b consumer "$T" --from-beginning --exit --quiet "$@"; }
 	out $'{"id":7,"paid":true}\n{"id":1234567890123456785,"paid":true}'
 }
 
-@test "jq: a bare path to a boolean is refused, except by wait" {
+@test "jq: a boolean that is no condition is printed, stops a job, and is one to wait" {
 	printf 'k:{"paid":%s}\n' false true | produce
-	run --separate-stderr -1 consume --jq .paid --skip-message-on-error
-	out ""
-	err_has "write 'select(.paid)' to filter by it, or '.paid | tostring'"
-	run -1 kav_b copy "$T" "$T-to" --jq .paid
-	out_has "select(.paid)"
+	for expression in .paid '.paid // false'; do
+		run -0 consume --jq "$expression"
+		out $'false\ntrue'
+	done
+	run -0 consume --jq .paid --group "$T" --no-commit
+	out $'false\ntrue'
+	for job in --group="$T" --exec=cat; do
+		run --separate-stderr -1 consume --jq .paid --skip-message-on-error "$job"
+		out ""
+		err_has "write 'select(.paid)' to filter by it, or '.paid | tostring'"
+	done
+	run -1 kav_b copy "$T" "$T-to" --jq '.paid // false'
+	out_has "select(.paid // false)"
 	run -0 consume --jq 'select(.paid)'
 	out '{"paid":true}'
 	run -0 consume --jq '.paid | tostring'
@@ -48,9 +56,22 @@ consume() { kav_b consumer "$T" --from-beginning --exit --quiet "$@"; }
 	out a
 	run -0 consume --jq '.stock < 5 or . == null' -f '%k\n'
 	out $'a\nb'
+	run -0 consume --jq 'select(.stock < 5) | .name = null'
+	out '{"stock":1,"name":null}'
+	run -0 consume --jq '{stock}' -f '%k %S\n'
+	out $'a 11\nb -1'
 	kav_b copy "$T" "$T-to" --jq '.name |= ascii_downcase'
 	run -0 kav_b consumer "$T-to" --from-beginning --exit --quiet -f '%k %S\n'
 	out $'a 24\nb -1'
+}
+
+@test "jq: a mask does not copy damaged JSON, but log lines" {
+	printf 'k:%s\n' '{"id":1,"email":"a"}' '{"id":2,"email":"b"' '[ERROR] disk' | produce
+	kav_b copy "$T" "$T-to" --jq 'del(.email?)' --dead-letter "$T-dead"
+	run -0 kav_b consumer "$T-to" --exit --quiet
+	out $'{"id":1}\n[ERROR] disk'
+	kav_b copy "$T" "$T-text" --jq 'length > 15' --value-format string
+	[ "$(kav_b consumer "$T-text" --exit --quiet | wc -l)" = 2 ]
 }
 
 # shellcheck disable=SC2154  # run sets $stderr

@@ -80,13 +80,13 @@ records() { kav_b wait --topic "$T" --records "$@"; }
 	done
 	records 1 --once --jq '.paid, .id'
 	printf '{"key":"k","value":%s}\n' null '"null"' | kav_b producer "$T" --input json
-	for paid in . '[.paid, null][0]' nulls; do
+	for paid in . '. // .paid' nulls; do
 		run -0 records 2 --once --jq "$paid"
 		out ""
 	done
 }
 
-@test "wait --records: a tombstone has no field, and passes only a condition that names null" {
+@test "wait --records: a tombstone has no field, and passes only a condition that tests for null" {
 	create
 	printf '{"key":"k","value":%s}\n' null null | kav_b producer "$T" --input json
 	run -1 records 1 --once --jq .a.b

@@ -175,7 +175,7 @@ def job_statuses(q):
 def copy(q):
     start, until, bounds = q.reached_range()
     selection = random_filter(q.rng, q.topic.encoding)
-    decoding = q.topic.encoding.options if "--jq" in selection.options else []
+    decoding = q.topic.encoding.options if {"--jq", "--grep"} & set(selection.options) else []
     read = q.topic.read(start, until, read_committed=True)
     records = selection.select(read)
     [summary] = q.json("copy", q.topic.name, q.name, *bounds, *decoding, *selection.options,

@@ -129,16 +129,19 @@ static int decoding_init_selector(struct decoding *d, const struct decoding_opti
 		.grep_headers = selection->grep_headers.items,
 		.grep_header_count = selection->grep_headers.count,
 		.is_readable = d->registry.is_readable,
-		.greps_unescaped = selection->greps_unescaped &&
-				   (!o->is_explicit || opt_given(o->run, "grep-unescaped")),
+		.keeps_escapes =
+			selection->keeps_escapes || (o->is_explicit && !selection->greps_unescaped),
 		.has_registry = d->has_registry,
 		.ignores_registry = d->registry.ignores_registry,
+		.is_acting = o->is_stored || o->commits || o->is_acted_on,
+		.names_value_format = o->is_explicit || d->registry.ignores_registry ||
+				      serde_format(o->registry, SERDE_VALUE) ||
+				      d->formatter.value_as != AS_BYTES,
 		.jq = {.expression = selection->jq,
 		       .serde = d->serde,
 		       .key_as = d->formatter.key_as,
 		       .value_as = d->formatter.value_as,
 		       .is_stored = o->is_stored,
-		       .refuses_tombstones = d->formatter.kind == FORMAT_CSV,
 		       .is_interrupted = is_interrupted},
 	};
 	return selector_new(&d->selector, &d->selection, err);

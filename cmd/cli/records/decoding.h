@@ -16,7 +16,8 @@
  * With a registry, a key or value that has a schema id and no format is decoded, to its readable
  * form. Filters always see that. So does the output, except where a program reads the records back:
  * JSON, hex, base64, hexdump, a format with %R, and the input of `copy --pipe`. Nothing depends on
- * whether stdout is a terminal. A registry that fails is an error, and an unknown id is not. */
+ * whether stdout is a terminal. A registry that fails is an error. An unknown id is one only
+ * for --jq and --grep, in a run that writes, commits or runs a command. */
 #ifndef KAVKA_CMD_CLI_RECORDS_DECODING_H
 #define KAVKA_CMD_CLI_RECORDS_DECODING_H
 
@@ -38,6 +39,7 @@ struct decoding_options {
 	bool is_stored; /* the results go to a topic; see struct jq_options */
 	/* A command acts on the output, so --raw-on-error does not cover a failing registry. */
 	bool is_acted_on;
+	bool commits; /* a group's offsets */
 	/* A person reads all output, JSON too: it is decoded as with auto and --raw-on-error, and
 	 * shows the letters of json/letters.h. */
 	bool is_console;

@@ -7,7 +7,8 @@
 struct selection_args {
 	const char *key, *grep, *grep_key, *jq;
 	struct opt_list has_headers, grep_headers;
-	bool greps_unescaped;
+	bool keeps_escapes;
+	bool greps_unescaped; /* the default, except under Apache's names */
 };
 
 /* A sum of the options' hashes, which ignores their order; 0 without any. `jq` stands for s->jq.
@@ -16,7 +17,8 @@ uint32_t selection_hash(const struct selection_args *s, const char *jq);
 /* One term of that sum; 0 for a NULL value. */
 uint32_t selection_hash_option(const char *name, const char *value);
 
-#define SELECTION_OPT_NAMES "key grep grep-key has-header grep-header grep-unescaped jq"
+#define SELECTION_OPT_NAMES \
+	"key grep grep-key has-header grep-header no-grep-unescaped grep-unescaped jq"
 
 /* For a command whose arguments have a `selection` field. */
 /* clang-format off */
@@ -40,14 +42,17 @@ uint32_t selection_hash_option(const char *name, const char *value);
 	 .help = "Select records with a header of this name whose value matches; may be " \
 		 "repeated."}, \
 	{"grep-unescaped", OPT_FLAG, AT(selection.greps_unescaped), \
-	 .flags = OPT_OWN | OPT_NEGATABLE, .needs = "grep grep-key grep-header", \
+	 .flags = OPT_OWN | OPT_OLD, .needs = "grep grep-key grep-header", \
+	 .help = "Also match JSON with its escaped letters and slashes decoded."}, \
+	{"no-grep-unescaped", OPT_FLAG, AT(selection.keeps_escapes), \
+	 .flags = OPT_OWN, .needs = "grep grep-key grep-header", \
 	 .summary = "Do not decode the escapes of JSON", \
 	 .help = "Match the regular expressions only against JSON as it is written, without " \
 		 "decoding its escaped letters and slashes."}, \
 	{"jq", OPT_STRING, AT(selection.jq), .arg = "expression", .flags = OPT_OWN, \
 	 .summary = "Filter or transform values with jq", \
-	 .help = "Run a jq expression on each value: true keeps the record, false or no result " \
-		 "drops it, and any other result replaces the value."}
+	 .help = "Run a jq expression on each value: a condition selects records, and the " \
+		 "results of any other expression replace the value."}
 /* clang-format on */
 
 #endif

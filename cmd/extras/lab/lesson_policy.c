@@ -9,6 +9,7 @@
 /* How the consumers select and print records. lesson_run.c confines --jq. */
 #define RECORD_OPTIONS \
 	"key grep grep-key grep-unescaped has-header grep-header jq format null pretty columns " \
+	"no-grep-unescaped " \
 	"key-column delimiter bom no-formula-guard no-registry key-deserializer " \
 	"value-deserializer formatter-property property "
 

@@ -56,7 +56,8 @@ static const char *shown(const char *expression, const char *value)
 static const char *stored(const char *expression, const char *value)
 {
 	return selected(
-		(struct selector_options){.jq = {.expression = expression, .is_stored = true}},
+		(struct selector_options){.is_acting = true,
+					  .jq = {.expression = expression, .is_stored = true}},
 		value);
 }
 
@@ -288,8 +289,13 @@ static void a_tombstone_fails_a_condition_on_a_member(void **state)
 					       ".a as $x | select($x < 5)",
 					       "if .a < 5 then . else empty end",
 					       "test(\"a\")",
+					       ".a == null",
+					       "select(.age < 18) | .email = null",
+					       "select(.a < 5) | map_values(values)",
+					       "(select(.a < 5) | {a}) // empty",
+					       "def young: .age < 18; select(young)",
 					       "\"\\(.a)\" != \"\" # null"};
-	static const char *const passing[] = {".a == null",
+	static const char *const passing[] = {"type == \"null\" or .a < 5",
 					      ".a < 5 or . == null",
 					      "nulls, (values | .a < 5)",
 					      "select($key == \"42\")",
@@ -306,7 +312,7 @@ static void a_tombstone_fails_a_condition_on_a_member(void **state)
 	assert_string_equal(shown(".stock < 5", "{}"), "{}|");
 }
 
-static void a_stored_tombstone_passes_through_an_edit(void **state)
+static void a_tombstone_passes_through_an_edit(void **state)
 {
 	static const char *const edits[] = {"del(.email)",
 					    ".a = 1",
@@ -322,25 +328,55 @@ static void a_stored_tombstone_passes_through_an_edit(void **state)
 					    "{big: (.a > 5)}"};
 
 	(void)state;
-	for (size_t i = 0; i < ARRAY_LEN(edits); i++)
+	for (size_t i = 0; i < ARRAY_LEN(edits); i++) {
 		assert_string_equal(stored(edits[i], NULL), "(null)|");
+		assert_string_equal(shown(edits[i], NULL), "(null)|");
+	}
 	assert_string_equal(stored("select($key == \"43\") | .a = 1", NULL), "");
+	assert_string_equal(stored("(.items[] | values), nulls", NULL), "(null)|");
+	assert_string_equal(shown(". // \"deleted\"", NULL), "deleted|");
+	assert_string_equal(shown("if . then .name else $key end", NULL), "42|");
+	assert_string_equal(shown("{a, gone: (. == null)}", NULL), "{\"a\":null,\"gone\":true}|");
 }
 
-static void a_bare_path_does_not_yield_a_boolean(void **state)
+static void a_boolean_that_is_no_condition_is_printed_but_never_acted_on(void **state)
 {
-	static const char *const paths[] = {".on",  ".off",      ".l[-1]",
-					    ".l[]", ".on, .off", "select(.l) | .off"};
+	static const char *const cases[][2] = {
+		{".on", "true|"},
+		{".off // false", "false|"},
+		{".l[]", "true|"},
+		{".on, .off", "true|false|"},
+		{"select(.l) | .off", "false|"},
+		{".l, .n > 1", "[true]|false|"},
+	};
 	const char *flags = "{\"on\":true,\"off\":false,\"l\":[true]}";
 
 	(void)state;
-	for (size_t i = 0; i < ARRAY_LEN(paths); i++)
-		assert_contains(shown(paths[i], flags), "the path yields a boolean");
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		assert_string_equal(shown(cases[i][0], flags), cases[i][1]);
+		assert_contains(stored(cases[i][0], flags), "is no condition");
+	}
 	assert_contains(stored(".on", flags), "'select(.on)' to filter by it, or '.on | tostring'");
-	assert_string_equal(shown(".off | tostring", flags), "false|");
-	assert_string_equal(shown("select(.on)", "{\"on\":true}"), "{\"on\":true}|");
-	assert_string_equal(shown(".off // false", flags), "");
-	assert_string_equal(shown(".", "true"), "true|");
+	assert_string_equal(stored(".off | tostring", flags), "false|");
+	assert_string_equal(stored("select(.on)", "{\"on\":true}"), "{\"on\":true}|");
+	assert_string_equal(stored(".", "true"), "true|");
+}
+
+static void damaged_json_is_never_acted_on(void **state)
+{
+	static const char *const damaged[] = {"{\"email\":\"a", "{\"a\":\"\t\",\"email\":1}",
+					      " {\n \"email\"", "[{\"email\":", "[\"a\","};
+	static const char *const lines[] = {"[ERROR] disk", "{main} up", "[", "\"{\\\"a\""};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(damaged); i++) {
+		assert_contains(stored("del(.email?)", damaged[i]), "invalid JSON");
+		assert_contains(stored(".id? > 1", damaged[i]), "invalid JSON");
+		assert_memory_equal(stored("$key == \"42\"", damaged[i]), damaged[i], 3);
+		assert_string_equal(shown("type", damaged[i]), "string|");
+	}
+	for (size_t i = 0; i < ARRAY_LEN(lines); i++)
+		assert_string_equal(stored("type", lines[i]), "string|");
 }
 
 static void an_edit_writes_other_members_as_libjq_would(void **state)
@@ -385,14 +421,14 @@ static void a_remembered_result_is_completed_from_each_record(void **state)
 	selector_free(s);
 }
 
-static void escapes_are_searched_only_on_request(void **state)
+static void escapes_are_searched_by_default(void **state)
 {
 	const char *value = "{\"name\":\"M\\u00fcller\"}", *result = "{\"name\":\"M\\u00fcller\"}|";
-	struct selector_options options = {.grep = "Müller"};
+	struct selector_options options = {.grep = "Müller", .keeps_escapes = true};
 
 	(void)state;
 	assert_string_equal(selected(options, value), "");
-	options.greps_unescaped = true;
+	options.keeps_escapes = false;
 	assert_string_equal(selected(options, value), result);
 	assert_string_equal(selected(options, "no JSON: M\\u00fcller"), "");
 	assert_string_equal(selected(options, NULL), "");
@@ -438,7 +474,7 @@ static void an_error_yields_no_result(void **state)
 {
 	(void)state;
 	assert_string_equal(shown("1, error(\"no\")", "1"), "--jq: error: no");
-	assert_contains(shown(".[]", NULL), "error on a tombstone");
+	assert_contains(shown("(. // 1)[]", NULL), "error on a tombstone");
 	assert_string_equal(shown("1, halt", "1"), "--jq: halted");
 	assert_string_equal(shown("\"why\" | halt_error(3)", "1"), "--jq: halted: why");
 	assert_string_equal(shown("nosuch", "1"), "--jq 'nosuch': nosuch/0 is not defined");
@@ -484,11 +520,12 @@ int main(void)
 		cmocka_unit_test(a_rounded_id_stops_the_run),
 		cmocka_unit_test(an_id_that_is_not_rounded_does_not),
 		cmocka_unit_test(a_tombstone_fails_a_condition_on_a_member),
-		cmocka_unit_test(a_stored_tombstone_passes_through_an_edit),
-		cmocka_unit_test(a_bare_path_does_not_yield_a_boolean),
+		cmocka_unit_test(a_tombstone_passes_through_an_edit),
+		cmocka_unit_test(a_boolean_that_is_no_condition_is_printed_but_never_acted_on),
+		cmocka_unit_test(damaged_json_is_never_acted_on),
 		cmocka_unit_test(an_edit_writes_other_members_as_libjq_would),
 		cmocka_unit_test(a_remembered_result_is_completed_from_each_record),
-		cmocka_unit_test(escapes_are_searched_only_on_request),
+		cmocka_unit_test(escapes_are_searched_by_default),
 		cmocka_unit_test(errors_are_in_plain_words),
 		cmocka_unit_test(an_error_yields_no_result),
 		cmocka_unit_test(an_endless_expression_yields_to_a_signal),
