@@ -62,6 +62,7 @@ struct client_table {
 	struct client_row *spare; /* evicted, and kept for reuse; may be NULL */
 	struct row_coverage coverage;
 	struct position_table positions;
+	struct node_table nodes;
 };
 
 struct client_table *client_table_new(unsigned disconnected_max, int64_t now_ms)
@@ -88,6 +89,7 @@ void client_table_free(struct client_table *t)
 		free(row);
 	map_fini(&t->rows);
 	position_table_fini(&t->positions);
+	node_table_fini(&t->nodes);
 	free(t->spare);
 	free(t);
 }
@@ -524,4 +526,9 @@ void client_table_describe(const struct client_table *t, const struct image *ima
 const struct position_table *client_table_positions(const struct client_table *t)
 {
 	return &t->positions;
+}
+
+struct node_table *client_table_nodes(struct client_table *t)
+{
+	return &t->nodes;
 }

@@ -10,6 +10,7 @@
 #define KAVKA_BROKER_CLIENTS_CLIENT_TABLE_H
 
 #include "base/list.h"
+#include "clients/node_table.h"
 #include "clients/position_table.h"
 
 /* The disconnected rows of a broker, which its shards divide among them. The positions get a third
@@ -79,5 +80,6 @@ void client_conn_add_lookup(struct client_table *t, struct client_conn *c, uint6
 void client_table_describe(const struct client_table *t, const struct image *image, int64_t now_ms,
 			   struct arena *arena, struct node_activity *out);
 const struct position_table *client_table_positions(const struct client_table *t);
+struct node_table *client_table_nodes(struct client_table *t);
 
 #endif

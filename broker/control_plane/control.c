@@ -161,6 +161,8 @@ void control_run_here(struct control *c, struct controller_op *op)
 {
 	if (op->api == API_ADD_RAFT_VOTER || op->api == API_REMOVE_RAFT_VOTER)
 		voters_submit(c, op);
+	else if (op->api == API_DESCRIBE_CLUSTER)
+		control_return(op); /* wire/access.h: this node reports as a broker */
 	else
 		controller_submit(c->controller, op);
 }
