@@ -205,7 +205,7 @@ static void hide_members(const struct request *r, struct node_activity_event *me
 
 /* ---- The request ---------------------------------------------------------------------------- */
 
-static void activity_respond(struct request *r, const struct node_activity *activity)
+void activity_respond(struct request *r, const struct node_activity *activity)
 {
 	struct describe_cluster_response *response = r->response;
 	struct out out;

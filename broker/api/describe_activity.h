@@ -6,5 +6,7 @@
 
 /* Sets the response's Activity, and holds the request until all shards have contributed. */
 void describe_activity(struct request *r);
+/* Encodes the tables as the response's Activity. */
+void activity_respond(struct request *r, const struct node_activity *activity);
 
 #endif

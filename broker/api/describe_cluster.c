@@ -1,11 +1,13 @@
 /* DescribeCluster and ApiVersions: what this broker and its cluster are. */
 #include "api/describe.h"
+#include "api/describe_access.h"
 #include "api/describe_activity.h"
 #include "api/handlers.h"
 #include "config/config.h"
 #include "control_plane/control.h"
 #include "metadata/features.h"
 #include "request/authorize.h"
+#include "wire/access.h"
 
 #include <stdatomic.h>
 
@@ -110,6 +112,11 @@ void handle_describe_cluster(struct request *r)
 	const struct image *image = r->shard->image;
 	const char *text = NULL;
 
+	if (request->activity_tables == ACTIVITY_ACCESS) {
+		describe_access(r, request->endpoint_type == ENDPOINT_CONTROLLERS);
+		request_done(r);
+		return;
+	}
 	if (r->listener_type == LISTENER_CONTROLLER &&
 	    request_is_refused(r, ACL_ALTER, ACL_CLUSTER, STR_LIT(ACL_CLUSTER_NAME)))
 		return;

@@ -396,7 +396,12 @@ struct acl_verdict acls_judge(const struct acls *acls, const struct acl_client *
 				    .by = q.denies ? q.denies : q.allows};
 }
 
-static bool is_super_user(const struct authorizer *a, struct str principal)
+bool authorizer_allows_without_acls(const struct authorizer *a)
+{
+	return a->allows_without_acls;
+}
+
+bool authorizer_is_super_user(const struct authorizer *a, struct str principal)
 {
 	for (size_t i = 0; i < a->super_user_count; i++)
 		if (str_eq(a->super_users[i], principal))
@@ -410,7 +415,7 @@ struct acl_verdict authorizer_judge(const struct authorizer *a, const struct acl
 {
 	struct acl_verdict verdict;
 
-	if (is_super_user(a, client->principal))
+	if (authorizer_is_super_user(a, client->principal))
 		return (struct acl_verdict){.is_allowed = true};
 	if (!acls)
 		return (struct acl_verdict){.is_allowed = false};

@@ -27,6 +27,8 @@ struct acls;
  * principal. */
 MUST_USE int authorizer_new(struct authorizer **out, const struct config *config, struct err *err);
 void authorizer_free(struct authorizer *a); /* NULL is fine */
+bool authorizer_is_super_user(const struct authorizer *a, struct str principal);
+bool authorizer_allows_without_acls(const struct authorizer *a);
 
 /* One reference. The image is only read. */
 const struct acls *acls_new(const struct image *image);

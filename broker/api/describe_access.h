@@ -1,0 +1,13 @@
+/* kavka's extension of DescribeCluster: see wire/access.h. */
+#ifndef KAVKA_BROKER_API_DESCRIBE_ACCESS_H
+#define KAVKA_BROKER_API_DESCRIBE_ACCESS_H
+
+#include "request/request.h"
+
+/* Remembers the sender of a Fetch, on any listener, if it is a node. */
+void access_note_fetch(const struct request *r);
+
+/* Sets the response's Activity or error, and holds the request until it is complete. */
+void describe_access(struct request *r, bool of_controller);
+
+#endif
