@@ -91,9 +91,9 @@ static const struct opt acls_opts[] = {
 	 .help = "The ACLs for a consumer: Read and Describe on the topic, Read on the group."},
 	{"idempotent", OPT_FLAG, AT(idempotent),
 	 .help = "With --producer: also IdempotentWrite, which brokers before 3.0 require."},
-	{"force", OPT_FLAG, AT(force), .summary = "Do not prompt, or refuse to add",
-	 .help = "Remove without prompting for confirmation, or add an ACL that can match no "
-		 "request."},
+	{"force", OPT_FLAG, AT(force), .summary = "Do not prompt or refuse",
+	 .help = "Remove without prompting for confirmation, and allow a harmful or ineffective "
+		 "change."},
 	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN,
 	 .help = "Only show what would be added or removed."},
 	OPT_END,
@@ -679,16 +679,17 @@ static int add_report(struct acls_command *c, const struct wanted *w, const stru
 	return rc;
 }
 
-static int add_check_risks(const struct acls_command *c, struct err *err)
+static int check_risks(const struct acls_command *c, enum proposed_kind kind,
+		       const struct wanted *items, size_t count, struct err *err)
 {
 	struct proposal proposal = {.arena = &c->run->arena};
 
-	for (size_t i = 0; i < c->wanted.count; i++) {
-		const struct wanted *w = &c->wanted.items[i];
+	for (size_t i = 0; i < count; i++) {
+		const struct wanted *w = &items[i];
+		const struct acl *acls = w->entry_count ? w->entries : &w->resource;
 
-		for (size_t k = 0; k < w->entry_count; k++)
-			proposal_add(&proposal,
-				     (struct proposed){PROPOSE_ADD_ACL, .acl = &w->entries[k]});
+		for (size_t k = 0; k < MAX(w->entry_count, 1); k++)
+			proposal_add(&proposal, (struct proposed){kind, .acl = &acls[k]});
 	}
 	return risks_check(c->run, c->batch.client, &proposal, err);
 }
@@ -700,7 +701,7 @@ static int acls_add(void *ctx, struct err *err)
 	const struct wanted_list *wanted = &c->wanted;
 	struct addition *adds = arena_array(&c->run->arena, wanted->count + 1, sizeof(*adds));
 	struct call **described = describe_start_all(c, wanted);
-	int rc = add_check_risks(c, err);
+	int rc = check_risks(c, PROPOSE_ADD_ACL, wanted->items, wanted->count, err);
 
 	for (size_t i = 0; rc == 0 && i < wanted->count; i++)
 		rc = add_start(c, &wanted->items[i], described[i], &adds[i], err);
@@ -894,13 +895,16 @@ static int remove_of_principals(struct acls_command *c, struct err *err)
 
 	if (rc < 0 || acls.count == 0)
 		return rc;
+
+	const struct wanted wanted = {acls.items[0], acls.items, acls.count, 0};
+
+	rc = check_risks(c, PROPOSE_REMOVE_ACLS, &wanted, 1, err);
+	if (rc < 0)
+		return rc;
 	if (c->args->dry_run) {
 		print_dry_run(c, acls.items, acls.count);
 		return 0;
 	}
-
-	const struct wanted wanted = {acls.items[0], acls.items, acls.count, 0};
-
 	rc = remove_announce(c, &acls, err);
 	return rc < 0 ? rc : remove_all(c, &wanted, 1, err);
 }
@@ -910,10 +914,14 @@ static int acls_remove(void *ctx, struct err *err)
 {
 	struct acls_command *c = ctx;
 	const struct wanted_list *wanted = &c->wanted;
-	int rc = 0;
 
 	if (c->args->principals.count > 0)
 		return remove_of_principals(c, err);
+
+	int rc = check_risks(c, PROPOSE_REMOVE_ACLS, wanted->items, wanted->count, err);
+
+	if (rc < 0)
+		return rc;
 	if (c->args->dry_run) {
 		for (size_t i = 0; rc == 0 && i < wanted->count; i++)
 			rc = remove_preview(c, &wanted->items[i], err);

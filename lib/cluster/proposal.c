@@ -8,9 +8,11 @@
 #include <string.h>
 
 #define NO_SPARE_TEXT "with no replica to spare, acks=all will fail while any is down"
+#define KEEP_ACCESS_TEXT "allow it in the same change, or add the principal to super.users"
 
 static const char *const risk_texts[RISK_COUNT] = {
 	[RISK_QUORUM] = "the quorum would stop, since its majority would need missing voters",
+	[RISK_NODE_LOCKOUT] = "the cluster would stop, since its nodes would lose ClusterAction",
 	[RISK_UNCLEAN] = "an out-of-sync leader may lose committed records",
 	[RISK_STATE_DELETED + TOPIC_ROLE_INTERNAL] = "stored offsets or other state would be lost",
 	[RISK_STATE_DELETED + TOPIC_ROLE_SCHEMAS] =
@@ -32,10 +34,14 @@ static const char *const risk_texts[RISK_COUNT] = {
 	[RISK_STATE_GROWN + TOPIC_ROLE_REPARTITION] =
 		"an application would refuse the partition count, or miss the state of keys",
 	[RISK_UNREAD] = "unread records would be deleted",
+	[RISK_RETENTION] = "the new retention would delete records",
 	[RISK_COMPACTION] =
 		"compaction would delete records without a key, and all but the last of each key",
 	[RISK_EXPIRY] = "records that are now kept indefinitely would expire",
 	[RISK_LOCKOUT] = "the current login would stop working",
+	[RISK_ADMIN_LOCKOUT] =
+		"the current login would lose Alter on the cluster, and could not undo that",
+	[RISK_CLUSTER_ACTION] = "a node that loses ClusterAction stops working",
 	[RISK_FEATURE] = "the members of groups that use the feature would fail",
 	[RISK_OFFLINE] = "partitions would have no leader",
 	[RISK_UNWRITABLE] = "partitions would be under min.insync.replicas and refuse acks=all",
@@ -67,6 +73,9 @@ static const char *const risk_texts[RISK_COUNT] = {
 
 static const char *const risk_remedies[RISK_COUNT] = {
 	[RISK_QUORUM] = "start or remove those first",
+	[RISK_NODE_LOCKOUT] = KEEP_ACCESS_TEXT,
+	[RISK_ADMIN_LOCKOUT] = KEEP_ACCESS_TEXT,
+	[RISK_CLUSTER_ACTION] = "make sure that no node depends on this ACL",
 	[RISK_COMPACTION] = "to keep them, copy the topic first",
 	[RISK_EXPIRY] = "to keep them, set retention.ms and retention.bytes to -1",
 	[RISK_LOCKOUT] = "make sure that another administrator can log in",
@@ -110,7 +119,9 @@ bool risks_is_fatal(const struct risks *risks, enum risk risk)
 		return false;
 	switch (risk) {
 	case RISK_QUORUM:
+	case RISK_NODE_LOCKOUT:
 	case RISK_LOCKOUT:
+	case RISK_ADMIN_LOCKOUT:
 	case RISK_FEATURE:
 	case RISK_ACL_NAME:
 	case RISK_ACL_PRINCIPAL:

@@ -33,6 +33,7 @@ enum proposed_kind {
 	PROPOSE_OVERRIDE,          /* the config `name` of `owner`, as it is sent */
 	PROPOSE_NEW_TOPIC,         /* with `number` replicas (negative: unknown), once per config */
 	PROPOSE_ADD_ACL,           /* `acl` */
+	PROPOSE_REMOVE_ACLS,       /* that match the filter `acl` */
 	PROPOSE_SET_CREDENTIAL,    /* of the user `owner`, for the SCRAM mechanism `name` */
 	PROPOSE_DELETE_CREDENTIAL, /* likewise */
 	PROPOSE_REMOVE_VOTER,      /* with the id `number` */
@@ -67,14 +68,18 @@ struct proposal {
 /* The worst first. */
 enum risk {
 	RISK_QUORUM,
+	RISK_NODE_LOCKOUT,
 	RISK_UNCLEAN,
 	/* A service's topic loses records, or grows. Add its enum topic_role to these. */
 	RISK_STATE_DELETED,
 	RISK_STATE_GROWN = RISK_STATE_DELETED + TOPIC_ROLE_COUNT,
 	RISK_UNREAD = RISK_STATE_GROWN + TOPIC_ROLE_COUNT,
+	RISK_RETENTION,
 	RISK_COMPACTION,
 	RISK_EXPIRY,
 	RISK_LOCKOUT,
+	RISK_ADMIN_LOCKOUT,
+	RISK_CLUSTER_ACTION, /* instead of RISK_NODE_LOCKOUT, if the nodes are unknown */
 	RISK_FEATURE,
 	RISK_OFFLINE,
 	RISK_UNWRITABLE,
@@ -120,7 +125,8 @@ void proposal_add(struct proposal *p, struct proposed change);
 MUST_USE int proposal_check(const struct proposal *p, struct client *client, struct risks *out,
 			    struct err *err);
 /* The part of it without I/O, for changes of topics and partitions only: finds their risks but
- * RISK_STATE_*, RISK_UNREAD and RISK_UNCHECKED, and returns the state afterwards. */
+ * RISK_STATE_*, RISK_UNREAD, RISK_RETENTION and RISK_UNCHECKED, and returns the state afterwards.
+ */
 struct cluster_state proposal_compare(const struct proposal *p, const struct cluster_state *before,
 				      struct risks *out);
 

@@ -57,8 +57,7 @@ static bool host_can_match(const char *host, struct arena *arena)
 	return strcmp(host, spelling) == 0;
 }
 
-/* A command repeats a name in the ACL of each operation. */
-static void report_once(struct tally *t, struct arena *arena, const char *name)
+void proposal_report_once(struct tally *t, struct arena *arena, const char *name)
 {
 	const char *quoted = arena_printf(arena, "'%s'", name);
 
@@ -80,11 +79,11 @@ void proposal_judge_acl(const struct acl *acl, struct arena *arena, struct risks
 	const char *host = str_dup(arena, acl->host).data;
 
 	if (!name_can_match(acl, name))
-		report_once(&out->of[RISK_ACL_NAME], arena, name);
+		proposal_report_once(&out->of[RISK_ACL_NAME], arena, name);
 	if (!principal_can_match(principal))
-		report_once(&out->of[RISK_ACL_PRINCIPAL], arena, principal);
+		proposal_report_once(&out->of[RISK_ACL_PRINCIPAL], arena, principal);
 	if (!host_can_match(host, arena))
-		report_once(&out->of[RISK_ACL_HOST], arena, host);
+		proposal_report_once(&out->of[RISK_ACL_HOST], arena, host);
 }
 
 int proposal_judge_credential(const struct proposed *change, struct client *client,

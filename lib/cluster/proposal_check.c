@@ -61,6 +61,12 @@ static struct str *proposal_topics(const struct proposal *p, size_t *count)
 
 /* ---- Retention ------------------------------------------------------------------------------- */
 
+static bool retention_lowers(const struct cluster_topic *before, const struct cluster_topic *after,
+			     enum topic_key key)
+{
+	return retention_limit(after, key) < retention_limit(before, key);
+}
+
 /* No request finds an offset by size, so this assumes records of equal size. */
 static void retention_apply_bytes(struct cluster_topic *t, int64_t limit_bytes)
 {
@@ -89,8 +95,8 @@ static int check_apply_retention(struct check *c, struct err *err)
 		struct cluster_topic *t = &c->after.topics[i];
 		int64_t limit_bytes = retention_limit(t, TOPIC_RETENTION_BYTES);
 		int64_t limit_ms = retention_limit(t, TOPIC_RETENTION_MS);
-		bool lowers_bytes = limit_bytes < retention_limit(was, TOPIC_RETENTION_BYTES);
-		bool lowers_ms = limit_ms < retention_limit(was, TOPIC_RETENTION_MS);
+		bool lowers_bytes = retention_lowers(was, t, TOPIC_RETENTION_BYTES);
+		bool lowers_ms = retention_lowers(was, t, TOPIC_RETENTION_MS);
 
 		c->needs_sizes |= lowers_bytes;
 		c->needs_default_retention |= was->configs[TOPIC_RETENTION_MS].value &&
@@ -176,8 +182,16 @@ static int check_unread(struct check *c, struct tally *unread, struct err *err)
 	bool deletes = false;
 	int rc = check_apply_retention(c, err);
 
-	for (int32_t i = 0; i < c->before.topic_count; i++)
-		deletes |= unread_count(c, &c->before.topics[i], NULL) > 0;
+	for (int32_t i = 0; i < c->before.topic_count; i++) {
+		const struct cluster_topic *was = &c->before.topics[i], *t = &c->after.topics[i];
+		int64_t count = unread_count(c, was, NULL);
+
+		deletes |= count > 0;
+		if (count > 0 && (retention_lowers(was, t, TOPIC_RETENTION_MS) ||
+				  retention_lowers(was, t, TOPIC_RETENTION_BYTES)))
+			tally_add(&c->risks->of[RISK_RETENTION], c->arena,
+				  "about %" PRId64 " in %.*s", count, STR(t->name));
+	}
 	if (rc < 0 || !deletes)
 		return rc;
 	rc = cluster_state_read(&c->before, c->client, STATE_GROUPS, err);
@@ -363,7 +377,7 @@ int proposal_check(const struct proposal *p, struct client *client, struct risks
 	struct check c = {p->arena, client, .risks = out};
 	struct proposal of_topics = {.arena = p->arena, .metadata = p->metadata};
 	struct str user = STR_NULL;
-	struct fact access = {0};
+	struct fact access = {0}, nodes = {0};
 
 	*out = (struct risks){0};
 	for (size_t i = 0; i < p->count; i++)
@@ -394,6 +408,9 @@ int proposal_check(const struct proposal *p, struct client *client, struct risks
 	}
 	if (rc == 0)
 		rc = check_features(&c, disabled_group_types(p), err);
+	if (rc == 0)
+		rc = proposal_judge_lockout(p, client, out, &nodes, err);
+	check_fact(&c, &nodes, false);
 
 	bool has_outage = out->has_outage;
 

@@ -5,6 +5,7 @@
  *	proposal_configs.c	which configs delete records, and overrides that change nothing
  *	proposal_owners.c	topics that hold a service's state
  *	proposal_access.c	ACLs and credentials
+ *	proposal_lockout.c	ACLs that lock out a node or the current login
  *	proposal_calls.c	the changes in requests, for protected clusters */
 #ifndef KAVKA_CLUSTER_PROPOSAL_INT_H
 #define KAVKA_CLUSTER_PROPOSAL_INT_H
@@ -36,6 +37,8 @@ MUST_USE int proposal_judge_owners(const struct proposal *p, const struct cluste
 				   struct client *client, struct risks *out, struct err *err);
 
 /* proposal_access.c */
+/* Adds the name in quotes, unless the tally shows it already. */
+void proposal_report_once(struct tally *t, struct arena *arena, const char *name);
 void proposal_judge_acl(const struct acl *acl, struct arena *arena, struct risks *out);
 /* Fails if it gets no metadata. */
 MUST_USE int proposal_judge_credential(const struct proposed *change, struct client *client,
@@ -44,5 +47,9 @@ MUST_USE int proposal_judge_credential(const struct proposed *change, struct cli
  * 0 or E_INTERRUPTED. */
 MUST_USE int proposal_judge_user(const struct proposal *p, struct str user, struct client *client,
 				 struct risks *out, struct fact *fact, struct err *err);
+
+/* proposal_lockout.c. `fact` says which nodes did not respond. Fails if no broker does. */
+MUST_USE int proposal_judge_lockout(const struct proposal *p, struct client *client,
+				    struct risks *out, struct fact *fact, struct err *err);
 
 #endif
