@@ -158,7 +158,8 @@ int configs_changes(struct run *run, const struct configs_args *args, struct cha
 	max = added.count;
 	for (unsigned i = 0; i < args->delete_config.count; i++)
 		max += strlen(args->delete_config.items[i]);
-	*out = (struct changes){.items = arena_array(a, max + 1, sizeof(*out->items))};
+	*out = (struct changes){.items = arena_array(a, max + 1, sizeof(*out->items)),
+				.is_from_file = args->add_config_file != NULL};
 	if (rc == 0)
 		rc = changes_of_deletions(&args->delete_config, out->items, &out->count, err);
 	for (size_t i = 0; rc == 0 && i < added.count; i++)

@@ -1,4 +1,5 @@
 /* Which entities `configs` is about: --entity-type, --entity-name and their short forms. */
+#include "cmd/cli/admin/config_words.h"
 #include "cmd/configs/configs_int.h"
 
 #include "base/mem.h"
@@ -277,6 +278,10 @@ int entities_read(const struct run *run, const struct configs_args *args, struct
 	if (!configs_policy_of(run)->tolerates_arguments && verb_is(run, "alter unset") &&
 	    entities_have_empty_name(args))
 		warning(WARN_CONSEQUENCE, "an empty name alters the default of all entities");
+	for (unsigned i = 0; !run->is_apache && i < out->name_count; i++)
+		if (strcmp(out->types[i]->plural, "users") == 0 &&
+		    config_check_user(out->names[i], err) < 0)
+			return E_USAGE;
 	rc = entities_check_names(out, err);
 	return rc < 0 ? rc : entities_check_action(run, args, out, err);
 }

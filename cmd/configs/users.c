@@ -1,4 +1,5 @@
 /* users: list, create, alter and delete SCRAM users, with the requests of configs_scram.c. */
+#include "cmd/cli/admin/config_words.h"
 #include "cmd/cli/admin/risks.h"
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/terminal/confirm.h"
@@ -116,6 +117,8 @@ static int users_check(struct run *run, struct users_args *args, struct err *err
 		return E_USAGE;
 	if ((args->user && !*args->user) || (args->password && !*args->password))
 		return err_set(err, E_USAGE, "the name and the password must not be empty");
+	if (config_check_user(str_of(args->user), err) < 0)
+		return E_USAGE;
 	for (unsigned i = 0; i < args->mechanisms.count; i++) {
 		char *name = arena_strdup(&run->arena, args->mechanisms.items[i]);
 

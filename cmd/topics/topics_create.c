@@ -135,8 +135,10 @@ static int create_fill(struct topics *t, const char *name,
 		struct change c = {0};
 
 		rc = create_config(t, args->configs.items[i], &c, err);
-		if (rc == 0 && !t->policy.has_strict_config_syntax)
+		if (rc == 0 && !t->policy.has_strict_config_syntax) {
+			rc = config_check_unit(c.name, c.value, err);
 			c.value = config_number(a, CONFIG_RESOURCE_TOPIC, c.name, c.value);
+		}
 		to->configs[i].name = c.name;
 		to->configs[i].value = c.value;
 	}

@@ -69,7 +69,7 @@ change()
 RULES="\
 retention.mss=1000       1 no  did you mean '?retention.ms
 retention.ms=2592000000  0 no
-retention.ms=1           0 yes warning: unread records would be deleted
+retention.ms=1ms         0 yes warning: unread records would be deleted
 min.insync.replicas=2    0 no  warning: with no replica to spare
 min.insync.replicas=3    0 no  warning: .* has 2 replicas, but min.insync.replicas is 3"
 
@@ -129,6 +129,40 @@ reports_loss()
 
 @test "config rules: apply of a new topic" {
 	follows_rules apply-create
+}
+
+@test "a retention of a few milliseconds needs its unit on a command line" {
+	local command
+
+	kavka topics create "$T" --config retention.ms=7ms --wait
+	for command in create alter configs; do
+		change "$command" "$T" retention.ms=7
+		expect 1
+		out_has "write 7d for days, or 7ms for milliseconds"
+	done
+	run -1 kavka configs set --broker-defaults log.retention.ms=999
+	kavka configs set "$T" retention.ms=1000 --dry-run
+	echo retention.ms=7 >configs
+	kavka configs alter "$T" --add-config-file configs --dry-run
+	kavka kafka-configs --alter --topic "$T" --add-config retention.ms=7
+	change configs "$T" retention.ms=7d
+	[[ $line == *retention.ms=7ms* ]]
+	eval "$line"
+}
+
+@test "a shorter retention counts the records that it deletes, also if no group would miss them" {
+	kavka topics create "$T" -p 1 --wait
+	seq 3 | "$KAVKA_BIN" producer "$T" --timestamp -3h
+	seq 2 | "$KAVKA_BIN" producer "$T" --timestamp -10m
+	run -0 --separate-stderr kavka configs set "$T" retention.ms=1h --dry-run
+	err "kavka configs: warning: the new retention would delete records: about 3 in $T"
+	run -0 --separate-stderr kavka configs set "$T" retention.ms=4h --dry-run
+	err ""
+	# Brokers refuse to change this one.
+	run -1 kavka configs set --broker-defaults log.retention.hours=4 --dry-run
+	[[ $output != *"in $T"* ]]
+	run -1 kavka configs set --broker-defaults log.retention.hours=1 --dry-run
+	out_has "about 3 in $T"
 }
 
 @test "only a change that deletes records sooner is said to" {

@@ -267,7 +267,7 @@ own()
 		run -0 --separate-stderr "${k[@]}" "$empty"
 		err_has "the list of configs is empty"
 	done
-	run ! "${k[@]}" --entity-name other --add-config retention.ms=1
+	run ! "${k[@]}" --entity-name other --add-config retention.ms=1ms
 	"${k[@]}" --add-config '' --delete-config retention.ms
 }
 

@@ -89,7 +89,7 @@ says()
 	create 1:2
 	kav groups reset --create "$T" -t "$T" --to-offset 4 --execute
 	says "$unread" configs alter "$T" --add-config retention.bytes=0 --dry-run
-	says "$unread" configs alter --broker-defaults --add-config log.retention.ms=1 --dry-run
+	says "$unread" configs alter --broker-defaults --add-config log.retention.ms=1ms --dry-run
 	run -0 --separate-stderr kav configs alter "$T" --add-config retention.ms=1d --dry-run
 	err ""
 	echo "{version: 1, topics: [{name: $T, partitions: 4, config: {retention.ms: 1}}]}" \
@@ -114,7 +114,7 @@ says()
 	seq 10 | kav producer "$T" --timestamp 2020-01-01
 	kav groups reset --create "$T" -t "$T" --to-offset 4 --execute
 	says "about 6 in $T for group $T" configs unset "$T" retention.ms --dry-run
-	says "about 6 in $T for group $T" topics alter "$T" --config retention.ms=1 --dry-run
+	says "about 6 in $T for group $T" topics alter "$T" --config retention.ms=1ms --dry-run
 	says "about 6 in $T for group $T" delete-records -t "$T" --before end --dry-run
 	run ! says unread delete-records -t "$T" --before -7 --dry-run
 	says "about 3 in $T for group $T" topics purge "$T" --before 7
@@ -147,7 +147,7 @@ says()
 	kav topics create "$T-solo" --replica-assignment 3 --wait
 	kav lab stop 3
 	wait_for 60 says "incomplete: $T-solo-0 has no leader" \
-		topics alter "$T-solo" --config retention.ms=1 --dry-run
+		topics alter "$T-solo" --config retention.ms=1ms --dry-run
 	wait_for 60 says "broker 3 is registered, but down" log-dirs --describe --broker-list 3
 	wait_for 60 says "when all brokers are back: kavka reassign --balance" doctor
 	kav wait --topic "$T"

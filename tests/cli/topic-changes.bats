@@ -48,7 +48,7 @@ has_overrides()
 	out ""
 	run -5 kav_b topics delete "$T.eu,$T.us"
 	run -5 kav_b topics alter "$T.eu" -p 2
-	run -5 kav_b configs alter "$T.eu,$T.us" --add-config retention.ms=1
+	run -5 kav_b configs alter "$T.eu,$T.us" --add-config retention.ms=1ms
 	run -0 kav_b topics delete "($T.eu)" --yes
 	out "Deleted topic $T-eu."
 }

@@ -259,8 +259,11 @@ int config_alter_run(struct config_alter *a, const struct str *names, size_t cou
 
 		if (c->is_delete)
 			c->value = STR_NULL;
-		else if (!a->run->is_apache)
-			c->value = config_number(a->arena, resource, c->name, c->value);
+		if (c->is_delete || a->run->is_apache)
+			continue;
+		if (!changes->is_from_file && config_check_unit(c->name, c->value, err) < 0)
+			return E_INVALID;
+		c->value = config_number(a->arena, resource, c->name, c->value);
 	}
 	if (resource == CONFIG_RESOURCE_BROKER_LOGGER)
 		rc = alter_check_loggers(a, err);

@@ -47,6 +47,7 @@ struct changes {
 	struct change *items; /* deletions first */
 	size_t count;
 	bool deletes_entity; /* by naming all configs that it may have */
+	bool is_from_file;   /* whose values are as brokers take them, and need no unit */
 };
 
 struct config_alter {

@@ -1,5 +1,6 @@
 #include "cmd/cli/admin/config_undo.h"
 
+#include "cmd/cli/admin/config_words.h"
 #include "cmd/cli/connection/properties.h"
 
 #include "base/redact.h"
@@ -313,6 +314,8 @@ static void revert_entities(struct config_alter *c, const struct entity_diff *en
 			text_list_add(&unset, "%s", name);
 			continue;
 		}
+		if (config_check_unit(str_of(name), str_of(value), NULL) < 0)
+			value = arena_printf(c->arena, "%sms", value);
 		text_list_add(&set, strpbrk(value, ",= \t\r\n") ? "%s=[%s]" : "%s=%s", name, value);
 		needs_file |= strpbrk(value, "[]") != NULL;
 		properties_write(&file, name, value);

@@ -1,9 +1,11 @@
 #include "cmd/cli/admin/config_words.h"
 
+#include "base/affix.h"
 #include "base/near.h"
 #include "base/units.h"
 #include "output/print.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -87,4 +89,33 @@ struct str config_number(struct arena *a, enum config_resource resource, struct 
 	if (!*unit && strtod(text, NULL) > (double)number)
 		return value;
 	return str_of(arena_printf(a, "%" PRId64, number));
+}
+
+int config_check_unit(struct str name, struct str value, struct err *err)
+{
+	int ms = 0;
+
+	if (!str_is(name, "retention.ms") && !str_is(name, "log.retention.ms"))
+		return 0;
+	for (size_t i = 0; i < value.len; i++) {
+		if (!isdigit((unsigned char)value.data[i]) || ms >= 100)
+			return 0;
+		ms = 10 * ms + (value.data[i] - '0');
+	}
+	if (ms == 0)
+		return 0;
+	return err_set(err, E_INVALID,
+		       "%.*s=%d would keep records for less than a second: write %dd for days, or "
+		       "%dms for milliseconds",
+		       STR(name), ms, ms, ms);
+}
+
+int config_check_user(struct str name, struct err *err)
+{
+	struct str user = name;
+
+	if (!str_skip(&user, STR_LIT("User:")))
+		return 0;
+	return err_set(err, E_USAGE, "'%.*s' is a principal; the user's name is '%.*s'", STR(name),
+		       STR(user));
 }

@@ -19,4 +19,12 @@ const char *config_meant(enum config_resource resource, struct str name);
 struct str config_number(struct arena *a, enum config_resource resource, struct str name,
 			 struct str value);
 
+/* E_INVALID for a retention time below a second that has no unit, which is probably forgotten.
+ * `err` may be NULL. */
+MUST_USE int config_check_unit(struct str name, struct str value, struct err *err);
+
+/* E_USAGE for "User:alice" where a user's name is meant. Brokers would accept it as the name of
+ * another user, so credentials and quotas would not apply to alice. */
+MUST_USE int config_check_user(struct str name, struct err *err);
+
 #endif

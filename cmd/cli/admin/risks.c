@@ -5,9 +5,31 @@
 #include "cmd/cli/terminal/confirm.h"
 #include "cmd/cli/terminal/interactive.h"
 
+#include "base/affix.h"
+#include "base/units.h"
 #include "client/denials.h"
 #include "client/guard/guard.h"
 #include "output/print.h"
+
+#include <inttypes.h>
+
+/* The default of a topic config, in that config's unit: log.retention.hours is one of
+ * retention.ms. */
+static struct str inherited_value(struct arena *arena, struct str name, struct str value)
+{
+	const char *unit = NULL;
+	int64_t ms;
+
+	if (str_ends_with(name, STR_LIT(".hours")))
+		unit = "h";
+	else if (str_ends_with(name, STR_LIT(".minutes")))
+		unit = "min";
+	/* A negative time is no limit in any unit. */
+	if (!unit || value.len == 0 ||
+	    duration_parse(arena_printf(arena, "%.*s%s", STR(value), unit), &ms, NULL) < 0)
+		return value;
+	return str_of(arena_printf(arena, "%" PRId64, ms));
+}
 
 void risks_propose_config(struct proposal *proposal, enum config_resource type, struct str resource,
 			  struct str name, struct str value)
@@ -22,6 +44,7 @@ void risks_propose_config(struct proposal *proposal, enum config_resource type, 
 	if (type == CONFIG_RESOURCE_BROKER && resource.len == 0 && config_of_topics(name)) {
 		change.topic = STR_NULL;
 		change.name = str_of(config_of_topics(name));
+		change.value = inherited_value(proposal->arena, name, value);
 	} else if (type != CONFIG_RESOURCE_TOPIC) {
 		return;
 	}
