@@ -161,6 +161,8 @@ static void apply_propose(struct proposal *proposal, const struct spec_change *c
 
 	if (change->section == SPEC_ACLS && change->action == SPEC_CREATE && !change->is_forced)
 		proposal_add(proposal, (struct proposed){PROPOSE_ADD_ACL, .acl = change->acl});
+	if (change->section == SPEC_ACLS && change->action == SPEC_DELETE)
+		proposal_add(proposal, (struct proposed){PROPOSE_REMOVE_ACLS, .acl = change->acl});
 	if (change->section == SPEC_TOPICS) {
 		type = CONFIG_RESOURCE_TOPIC;
 		name = change->topic->name;
@@ -195,8 +197,15 @@ static int apply_check_risks(const struct apply *a, struct client *client, struc
 {
 	struct proposal proposal = {.arena = &a->run->arena};
 
-	for (size_t i = 0; i < a->plan.change_count; i++)
-		apply_propose(&proposal, &a->plan.changes[i]);
+	for (size_t i = 0; i < a->plan.change_count; i++) {
+		const struct spec_change *change = &a->plan.changes[i];
+
+		if (change->section == SPEC_QUOTAS && change->action != SPEC_DELETE &&
+		    !a->args->force && config_check_user(change->quota->names[SPEC_USER], err) < 0)
+			return err_add(err, E_INVALID, "%s:%u", change->place.file,
+				       change->place.line);
+		apply_propose(&proposal, change);
+	}
 	return risks_check(a->run, client, &proposal, err);
 }
 

@@ -114,6 +114,11 @@ static int export_report(struct run *run, const struct export_args *args, const 
 
 	if (is_outage || spec->denied_count > 0 || !output_is_quiet())
 		spec_print_messages(run->name, &spec->notes);
+	if (args->json && spec->wider_acl_count > 0)
+		output_note(run,
+			    "left out %zu ACL%s that can also apply to other topics; YAML has "
+			    "them as comments",
+			    spec->wider_acl_count, spec->wider_acl_count == 1 ? "" : "s");
 	if (spec->may_be_stale)
 		print_error("%s: the controller does not respond: recent changes may be missing, "
 			    "and a reassignment may inflate a replication factor\n",
@@ -134,6 +139,8 @@ static int export_run(struct run *run, void *data)
 	spec_init(&spec);
 	if (rc == 0)
 		rc = export_read(args, &query, &spec, &err);
+	if (rc == 0 && query.topic_pattern)
+		spec_set_aside_wider(&spec, query.topic_pattern);
 	/* Otherwise apply would refuse the file on a cluster that lacks such an ACL. */
 	for (size_t i = 0; rc == 0 && i < spec.acl_count; i++)
 		spec.acls[i].is_forced = !proposal_acl_can_match(&spec.acls[i].acl, &run->arena);

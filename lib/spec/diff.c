@@ -170,22 +170,28 @@ static bool diff_is_selected(const struct diff *d, struct str topic)
 {
 	if (!d->options->topic_pattern)
 		return true;
-	return !str_is_null(topic) && d->selection && filter_matches(d->selection, topic);
+	return d->selection && filter_matches(d->selection, topic);
 }
 
-/* Whether a scope covers the section. `topic` is null for a resource that belongs to no single
- * topic, which only a scope without a pattern covers. */
-static bool diff_is_in_scope(const struct diff *d, enum spec_section section, struct str topic)
+/* `filter` is that of `pattern`. */
+static bool diff_pattern_covers(const char *pattern, const struct filter *filter,
+				const struct acl *resource)
 {
-	if (!diff_is_selected(d, topic))
+	return !pattern || (resource && filter && spec_filter_covers(filter, resource));
+}
+
+/* Whether a scope covers the section, and the names that `resource` stands for. That is NULL for
+ * quotas and brokers, which only a scope without a pattern covers. */
+static bool diff_is_in_scope(const struct diff *d, enum spec_section section,
+			     const struct acl *resource)
+{
+	if (!diff_pattern_covers(d->options->topic_pattern, d->selection, resource))
 		return false;
 	for (size_t i = 0; i < d->wanted->scope_count; i++) {
 		const struct spec_scope *scope = &d->wanted->scopes[i];
 
-		if (!(scope->sections & section))
-			continue;
-		if (!scope->topic_pattern ||
-		    (!str_is_null(topic) && d->filters[i] && filter_matches(d->filters[i], topic)))
+		if (scope->sections & section &&
+		    diff_pattern_covers(scope->topic_pattern, d->filters[i], resource))
 			return true;
 	}
 	return false;
@@ -400,8 +406,10 @@ static bool diff_is_named(const struct diff *d, struct str topic)
 
 static void diff_unlisted_topic(struct diff *d, const struct spec_topic *have)
 {
+	const struct acl resource = {ACL_TOPIC, ACL_LITERAL, .name = have->name};
+
 	/* By convention, a leading underscore marks infrastructure such as _schemas. */
-	if (have->name.data[0] == '_' || !diff_is_in_scope(d, SPEC_TOPICS, have->name))
+	if (have->name.data[0] == '_' || !diff_is_in_scope(d, SPEC_TOPICS, &resource))
 		return;
 
 	const struct spec *present = &d->plan->present;
@@ -444,17 +452,6 @@ static void diff_topics(struct diff *d)
 
 /* ---- ACLs and quotas ------------------------------------------------------------------------- */
 
-static struct str diff_acl_topic(const struct acl *acl)
-{
-	return spec_acl_is_for_one_topic(acl) ? acl->name : STR_NULL;
-}
-
-static bool diff_acl_governs_acls(const struct acl *acl)
-{
-	return acl->resource_type == ACL_CLUSTER &&
-	       (acl->operation == ACL_ALTER || acl->operation == ACL_ALL);
-}
-
 static void diff_acls(struct diff *d)
 {
 	const struct spec *present = &d->plan->present;
@@ -470,14 +467,8 @@ static void diff_acls(struct diff *d)
 					     .place = either->place,
 					     .is_forced = either->is_forced};
 
-		if (want ? have != NULL
-			 : !diff_is_in_scope(d, SPEC_ACLS, diff_acl_topic(&have->acl)) ||
-				    !diff_prunes(d))
-			continue;
-		diff_add(d, &change);
-		if (diff_acl_governs_acls(change.acl) && step_restricts(&change))
-			NOTE(d, change.place, "%.*s may lose the right to alter ACLs",
-			     STR(change.acl->principal));
+		if (want ? !have : diff_is_in_scope(d, SPEC_ACLS, &have->acl) && diff_prunes(d))
+			diff_add(d, &change);
 	}
 }
 
@@ -494,7 +485,7 @@ static void diff_quotas(struct diff *d)
 		struct spec_change change = {
 			.section = SPEC_QUOTAS, .quota = either, .place = either->place};
 
-		if (!want && !diff_is_in_scope(d, SPEC_QUOTAS, STR_NULL))
+		if (!want && !diff_is_in_scope(d, SPEC_QUOTAS, NULL))
 			continue;
 		change.action = !have ? SPEC_CREATE : want ? SPEC_UPDATE : SPEC_DELETE;
 		diff_configs(d, &change, want ? want->configs : none, have ? have->configs : none);
@@ -626,7 +617,7 @@ static void diff_brokers(struct diff *d)
 		} else if (is_single && !diff_broker_is_live(d, either->id)) {
 			PROBLEM(d, either->place, "broker %d is down or not in this cluster",
 				either->id);
-		} else if (want || diff_is_in_scope(d, SPEC_BROKERS, STR_NULL)) {
+		} else if (want || diff_is_in_scope(d, SPEC_BROKERS, NULL)) {
 			diff_configs(d, &change, want ? want->configs : none,
 				     have ? have->configs : none);
 			diff_drop_hidden(d, &change);

@@ -2,7 +2,7 @@
 #include "spec/spec_int.h"
 
 #include "base/mem.h"
-#include "pattern/filter.h"
+#include "pattern/prefix.h"
 
 #include <stdlib.h>
 
@@ -25,12 +25,22 @@ bool spec_acl_is_for_one_topic(const struct acl *acl)
 	       !str_is(acl->name, ACL_ANYTHING);
 }
 
+bool spec_filter_covers(const struct filter *filter, const struct acl *acl)
+{
+	if (acl->resource_type != ACL_TOPIC)
+		return false;
+	if (spec_acl_is_for_one_topic(acl))
+		return filter_matches(filter, acl->name);
+	return filter_covers_prefix(filter,
+				    acl->pattern_type == ACL_PREFIXED ? acl->name : STR_LIT(""));
+}
+
 static bool select_keeps_acl(const struct str *names, size_t count, const struct filter *filter,
 			     const struct acl *acl)
 {
-	if (spec_acl_is_for_one_topic(acl))
-		return filter_matches(filter, acl->name);
-	if (acl->resource_type != ACL_TOPIC)
+	if (spec_filter_covers(filter, acl))
+		return true;
+	if (acl->resource_type != ACL_TOPIC || spec_acl_is_for_one_topic(acl))
 		return false;
 	return acl->pattern_type == ACL_PREFIXED ? select_has_prefix(names, count, acl->name)
 						 : count > 0;
@@ -48,8 +58,7 @@ static void select_acls(struct spec *spec, const struct filter *filter)
 	for (size_t i = 0; i < spec->topic_count; i++)
 		names[count++] = spec->topics[i].name;
 	for (size_t i = 0; i < spec->acl_count; i++)
-		if (spec_acl_is_for_one_topic(&spec->acls[i].acl) &&
-		    filter_matches(filter, spec->acls[i].acl.name))
+		if (spec_filter_covers(filter, &spec->acls[i].acl))
 			names[count++] = spec->acls[i].acl.name;
 	qsort(names, count, sizeof(*names), str_order);
 	for (size_t i = 0; i < spec->acl_count; i++) {
@@ -113,6 +122,23 @@ int spec_select(struct spec *spec, unsigned sections, const char *topic_pattern,
 	if (!(sections & SPEC_BROKERS))
 		spec->broker_count = 0;
 	return 0;
+}
+
+void spec_set_aside_wider(struct spec *spec, const char *topic_pattern)
+{
+	struct filter *filter = filter_new(topic_pattern, NULL);
+	size_t kept = 0;
+
+	spec->wider_acls = arena_array(&spec->arena, spec->acl_count + 1, sizeof(*spec->acls));
+	spec->wider_acl_count = 0;
+	for (size_t i = 0; i < spec->acl_count; i++) {
+		if (spec_filter_covers(filter, &spec->acls[i].acl))
+			spec->acls[kept++] = spec->acls[i];
+		else
+			spec->wider_acls[spec->wider_acl_count++] = spec->acls[i];
+	}
+	spec->acl_count = kept;
+	filter_free(filter);
 }
 
 int spec_rename(struct spec *spec,

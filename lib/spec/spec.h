@@ -93,7 +93,7 @@ struct spec_broker {
 /* The resources that one document lists exhaustively, and among which pruning may delete. */
 struct spec_scope {
 	unsigned sections;
-	const char *topic_pattern; /* only these topics and their ACLs; NULL: no limit */
+	const char *topic_pattern; /* only these topics, and ACLs for no others; NULL: no limit */
 };
 
 /* One line for the user. */
@@ -118,6 +118,8 @@ struct spec {
 	struct spec_scope *scopes;
 	size_t topic_count, acl_count, quota_count, broker_count, scope_count;
 	size_t topic_cap, acl_cap, quota_cap, broker_cap, scope_cap;
+	struct spec_acl *wider_acls; /* see spec_set_aside_wider() */
+	size_t wider_acl_count;
 	struct spec_messages notes; /* omissions while reading, with their reasons */
 	bool may_be_stale;          /* the controller did not respond while it was read */
 	bool is_visible_only;       /* a note reports denied or hidden topics */
@@ -150,6 +152,10 @@ MUST_USE int spec_sections_parse(const char *text, unsigned *sections, struct er
  * Every Deny that overlaps a kept Allow is kept. E_USAGE: a bad pattern. */
 MUST_USE int spec_select(struct spec *spec, unsigned sections, const char *topic_pattern,
 			 struct err *err);
+
+/* After spec_select() with this pattern: takes out the ACLs that can also apply to other topics,
+ * and that the spec's scope therefore does not cover. YAML then has them as comments. */
+void spec_set_aside_wider(struct spec *spec, const char *topic_pattern);
 
 /* Renames the topics and the ACLs, which must each be for one topic: a wider Allow would lose its
  * Denies. `rename` returns the new name, in `arena` or borrowed from `name`.

@@ -4,6 +4,8 @@
 
 #include "spec/spec.h"
 
+struct filter;
+
 /* In the order in which they are written. */
 extern const struct spec_section_name {
 	const char *name;
@@ -33,6 +35,9 @@ struct acl spec_acl_dup(struct arena *arena, const struct acl *acl);
 bool spec_acl_same_grant(const struct acl *a, const struct acl *b);
 /* Whether it is a literal topic ACL other than the wildcard. */
 bool spec_acl_is_for_one_topic(const struct acl *acl);
+/* Whether the filter matches every topic that the ACL can apply to. That puts the ACL into the
+ * scope of the filter's pattern, for exports and pruning alike. */
+bool spec_filter_covers(const struct filter *filter, const struct acl *acl);
 
 /* A set of ACLs of one resource type (overlap.c). Begins zeroed, and borrows their strings. */
 struct overlap {

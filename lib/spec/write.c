@@ -283,6 +283,25 @@ static void write_brokers(struct writer *w, const struct spec *spec)
 	}
 }
 
+/* Without the marks, the lines are elements of the list of ACLs. */
+static void write_wider_acls(const struct spec *spec, struct out *out)
+{
+	const struct spec wider = {.acls = spec->wider_acls, .acl_count = spec->wider_acl_count};
+	struct out text;
+
+	out_init(&text, SPEC_FILE_BYTES_MAX);
+	write_acls(&(struct writer){.out = &text, .depth = 2}, &wider);
+	out_text(out, "\n# These ACLs can also apply to other topics, so this file does not "
+		      "manage them:");
+	for (size_t i = 0; i < text.len; i++) {
+		out_byte(out, text.data[i]);
+		if (text.data[i] == '\n')
+			out_byte(out, '#');
+	}
+	out->failed |= text.failed;
+	out_fini(&text);
+}
+
 /* A document has one scope. Sections that it cannot express are marked partial, and so never
  * pruned. */
 static void write_scope(struct writer *w, const struct spec *spec)
@@ -321,5 +340,7 @@ void spec_write(const struct spec *spec, enum spec_syntax syntax, struct out *ou
 		write_close(&w, ']');
 	}
 	write_close(&w, '}');
+	if (!w.is_json && spec->wider_acl_count > 0)
+		write_wider_acls(spec, out);
 	out_byte(out, '\n');
 }

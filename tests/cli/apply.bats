@@ -326,7 +326,7 @@ recreate()
 	quotas: [{user: x, config: {producer_byte_rate: 5}}]
 	END
 	kav_b export 'shop.*' --json >shop.json
-	[ "$(jq -c '[.topics[].name, .acls[].name, has("quotas")]' shop.json)" = '["shop.a","sh","shop.a",false]' ]
+	[ "$(jq -c '[.topics[].name, .acls[].name, has("quotas")]' shop.json)" = '["shop.a","shop.a",false]' ]
 	given <<-'END'
 	topics: [{name: shop.b}]
 	acls:
@@ -335,12 +335,55 @@ recreate()
 	END
 	run --separate-stderr kav_b apply shop.json --prune --yes --quiet
 	expect 0
-	out $'- topic shop.b\n- acl allow User:x Read on Topic shop.b'
+	out $'- topic shop.b\n- acl allow User:y Read on Topic prefix shop.\n'`
+		`'- acl allow User:x Read on Topic shop.b'
 	run --separate-stderr kav_b apply empty.json --topic 'oth.*' --only topics --prune --yes --quiet
 	out "- topic other"
 	run --separate-stderr kav_b export 'nothing.*'
 	expect 5
 	out ""
+}
+
+@test "export: an ACL in the file can be revoked, and a wider one is a comment" {
+	local prefix='resourceType: Topic, patternType: Prefixed, principal: "User:x"'
+
+	given <<-END
+	topics: [{name: shop.a}]
+	acls:
+	  - {$prefix, name: shop., operations: [Read, Write]}
+	  - {$prefix, name: shop.unused, operations: Read}
+	  - {$prefix, name: shop, operations: Describe}
+	  - {resourceType: Topic, name: "*", principal: "User:y", operations: Describe}
+	END
+	kav_b export 'shop\..*' >shop.yaml
+	[ "$(grep name: shop.yaml | xargs)" = "- name: shop.a name: shop. name: shop.unused "`
+		`"# name: * # name: shop" ]
+	kav_b apply shop.yaml --prune --dry-run
+	sed -i 's/Read, Write/Read/' shop.yaml
+	run -0 --separate-stderr kav_b apply shop.yaml --prune --yes --quiet
+	out "- acl allow User:x Write on Topic prefix shop."
+	run -0 --separate-stderr kav_b export 'shop\..*' --json
+	err_has "left out 2 ACLs that can also apply to other topics"
+}
+
+@test "a principal is refused where a user's name is meant" {
+	local refusal="'User:app' is a principal; the user's name is 'app'"
+
+	run -2 kav_b users create User:app --password secret
+	out_has "$refusal"
+	run -2 kav_b configs set --user User:app producer_byte_rate=5
+	out_has "$refusal"
+	run -2 kav_b configs describe --entity-type clients --entity-name c --entity-type users \
+		--entity-name User:app
+	run -2 kav storage format -c absent -t id --add-scram 'SCRAM-SHA-256=[password=x,name="User:app"]'
+	out_has "$refusal"
+	spec quota.yaml <<<'quotas: [{user: "User:app", config: {producer_byte_rate: 5}}]'
+	run -1 kav_b apply quota.yaml
+	out_has "quota.yaml:2: $refusal"
+	kav_b configs set --client User:app producer_byte_rate=5
+	# A quota that exists can be exported, and pruned.
+	kav_b kafka-configs --alter --user User:app --add-config producer_byte_rate=5
+	wait_for 60 kav_b apply quota.yaml --dry-run
 }
 
 @test "apply: names the missing ACLs before it changes anything" {
@@ -420,9 +463,9 @@ recreate()
 	    principal: User:bob
 	    operations: [All]
 	END
-	run --separate-stderr alice apply handover.yaml --prune --yes
-	expect 0
-	err_has "User:alice may lose the right to alter ACLs"
+	run -1 --separate-stderr alice apply handover.yaml --prune --yes
+	err_has "the current login would lose Alter on the cluster"
+	alice apply handover.yaml --prune --yes --force
 	wait_for 60 kav_b apply handover.yaml --prune --dry-run
 	kav_b export --only topics,acls | diff handover.yaml -
 }
