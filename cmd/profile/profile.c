@@ -81,6 +81,7 @@ static const struct opt import_opts[] = {
 	 .help = "The profile's name, or a prefix for the names of a YAML file's clusters."},
 	{"bootstrap-server", OPT_STRING, AT(bootstrap_server), .arg = "servers", .brief = 'b',
 	 .help = "The bootstrap brokers (host:port), if the file names none."},
+	{"use", OPT_FLAG, AT(use), .help = "Make the tool's current cluster the current profile."},
 	{"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data, warnings and errors only."},
 	OPT_END,
 };
@@ -295,7 +296,6 @@ static int add_change(struct run *run, const struct profile_args *args, struct p
 		      struct err *err)
 {
 	const char *name = run->words[0];
-	bool is_first = !profiles_name(p, 0);
 	int rc;
 
 	if (profiles_has(p, name))
@@ -305,11 +305,13 @@ static int add_change(struct run *run, const struct profile_args *args, struct p
 	rc = profiles_set(p, name, "bootstrap.servers", BOOTSTRAP_DEFAULT, err);
 	if (rc == 0)
 		rc = profile_fill(run, args, p, err);
-	if (rc == 0 && (args->use || is_first))
+	if (rc == 0 && args->use)
 		rc = profile_make_current(run, p, name, err);
-	if (rc == 0)
-		output_say("Added profile %s%s.\n", name,
-			   args->use || is_first ? ", the current one now" : "");
+	if (rc == 0 && args->use)
+		output_say("Added profile %s, the current one now.\n", name);
+	else if (rc == 0)
+		output_say("Added profile %s. It is not current; to switch: kavka profile use %s\n",
+			   name, name);
 	return rc;
 }
 
@@ -331,8 +333,8 @@ struct import {
 	struct run *run;
 	const struct profile_args *args;
 	struct profiles *profiles;
-	bool is_first; /* there were no profiles before */
 	unsigned count;
+	bool has_switched;
 };
 
 static const char *import_name(const struct import *im, const struct imported_cluster *c)
@@ -354,7 +356,7 @@ static int import_cluster(void *ctx, struct imported_cluster *c, struct err *err
 {
 	struct import *im = ctx;
 	const char *name = import_name(im, c), *servers = props_get(&c->props, "bootstrap.servers");
-	bool use = im->is_first && c->is_current;
+	bool use = im->args->use && c->is_current;
 	int rc;
 
 	if (!servers)
@@ -390,18 +392,21 @@ static int import_cluster(void *ctx, struct imported_cluster *c, struct err *err
 			c->unsupported);
 	output_say("Imported profile %s%s.\n", name, use ? " and made it current" : "");
 	im->count++;
+	im->has_switched |= use;
 	return 0;
 }
 
 static int import_change(struct run *run, const struct profile_args *args, struct profiles *p,
 			 struct err *err)
 {
-	struct import im = {run, args, p, .is_first = !profiles_name(p, 0)};
+	struct import im = {run, args, .profiles = p};
 	const char *path = run->word_count > 1 ? run->words[1] : NULL;
 	int rc = import_read(run->words[0], path, &run->arena, &im, import_cluster, err);
 
 	if (rc == 0 && im.count == 0)
 		return err_set(err, E_INVALID, "no profile was imported");
+	if (rc == 0 && !im.has_switched)
+		output_say("The current profile is unchanged; to switch: kavka profile use NAME\n");
 	return rc;
 }
 

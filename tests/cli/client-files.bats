@@ -250,7 +250,7 @@ connects()
 @test "client files: import from kcat, without replacing a profile or showing its password" {
 	mkdir .config
 	{ cat client.conf; echo queued.min.messages=5; } >.config/kcat.conf
-	run --separate-stderr "$KAVKA_BIN" profile import kcat
+	run --separate-stderr "$KAVKA_BIN" profile import kcat --use
 	out "Imported profile kcat and made it current."
 	err_has "skipped queued.min.messages"
 	cd /
@@ -302,8 +302,9 @@ connects()
 		    sasl: {enabled: true, username: me, password: '$password'}
 		  pod: {brokers: ["pod.invalid:9092"], kubernetes: {enabled: true}}
 	END
-	"$KAVKA_BIN" profile import rpk
 	"$KAVKA_BIN" profile import kaf
+	run -5 "$KAVKA_BIN" profile current
+	"$KAVKA_BIN" profile import rpk --use
 	run "$KAVKA_BIN" profile import kafkactl --name ctl
 	out_has "ctl-pod: its access through Kubernetes cannot be imported"
 	cd /

@@ -137,7 +137,7 @@ asks()
 	local asking=()
 
 	export XDG_CONFIG_HOME=$PWD/config
-	run --separate-stderr "$KAVKA_BIN" profile add lab -b 127.0.0.1:11 request.timeout.ms=900
+	run --separate-stderr "$KAVKA_BIN" profile add lab -b 127.0.0.1:11 request.timeout.ms=900 --use
 	expect 0
 	out "Added profile lab, the current one now."
 	"$KAVKA_BIN" profile add other --bootstrap-server 127.0.0.1:12
@@ -208,7 +208,9 @@ asks()
 
 @test "own: profiles are listed, shown, changed, removed; secrets are not shown" {
 	export XDG_CONFIG_HOME=$PWD/config
-	"$KAVKA_BIN" profile add lab -b "$BROKER"
+	run -0 "$KAVKA_BIN" profile add lab -b "$BROKER"
+	out "Added profile lab. It is not current; to switch: kavka profile use lab"
+	run -5 "$KAVKA_BIN" profile current
 	"$KAVKA_BIN" profile add prod -b k1:9093 security.protocol=SASL_SSL ssl.truststore.password=pss --use
 	run -0 "$KAVKA_BIN" profile current
 	out prod

@@ -16,7 +16,7 @@ setup()
 	export XDG_CONFIG_HOME=$PWD/config
 	free topics create "$T" --config retention.ms=100000 --wait
 	seq 3 | free producer "$T"
-	"$KAVKA_BIN" profile add dev -b localhost:1
+	"$KAVKA_BIN" profile add dev -b localhost:1 --use
 	"$KAVKA_BIN" profile add prod -b "$BROKER"
 }
 
@@ -92,7 +92,7 @@ committed()
 	k kafka-consumer-perf-test --topic "$T" --num-records 3
 	k kafka-console-consumer --topic "$T-new" --timeout-ms 300 || true
 	k topics create "$T-new" --dry-run
-	k configs alter --topic "$T" --add-config retention.ms=1 --dry-run
+	k configs alter --topic "$T" --add-config retention.ms=1ms --dry-run
 	k copy "$T" "$T-new" --dry-run
 	[ "$(free topics list --topic "$T.*")" = "$T" ]
 }
