@@ -291,6 +291,12 @@ static int frame_run(struct run *run, int argc, char **argv)
 			return frame_run_sub(run, run->verb, run->verb_index, argc, argv);
 		return frame_refuse(run, &err);
 	}
+	/* Beside other words, it is a guess at an option, and the line must not seem to succeed. */
+	if (run->wants_version && !run->is_apache &&
+	    (argc > 1 || command_find(run->command->name) != run->command)) {
+		err_set(&err, E_USAGE, "--version prints kavka's version, and must stand alone");
+		return frame_refuse(run, &err);
+	}
 	if (run->wants_version) {
 		print_text("%s\n", run->is_apache ? KAFKA_VERSION : "kavka " KAVKA_VERSION);
 		return EXIT_OK;

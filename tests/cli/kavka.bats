@@ -134,6 +134,18 @@ assert t["topic"] == sys.argv[2] and [p["partition"] for p in t["partitions"]] =
 	[[ "$output" =~ ^kavka\ [0-9.]+\ \(speaks\ Kafka\ [0-9.]+\)\ commit\ ([0-9a-f]{8}|unknown)$ ]]
 }
 
+@test "--version beside a verb or operands is a usage error" {
+	local line words
+
+	for line in "topics delete a --version" "consumer a --version 1" "profile list --version"; do
+		read -ra words <<<"$line"
+		run -2 kavka "${words[@]}"
+		out_has "must stand alone"
+	done
+	run -0 kavka topics --version
+	run -0 kavka kafka-topics --list --version
+}
+
 # The command with a terminal before it, and nobody who types.
 at_terminal()
 {
@@ -246,7 +258,7 @@ at_terminal()
 	[ "$(jq -rs 'map(.entityName) | unique | join(" ")' <<<"$output")" = "$T-1 $T-2" ]
 	fails 5 "kavka configs: no topic matches '$T+.*z'" configs describe "$T+.*z"
 	# This is a name, and no topic has it.
-	run kavka configs alter "$T.1" --add-config retention.ms=1
+	run kavka configs alter "$T.1" --add-config retention.ms=1ms
 	[ "$status" -eq 5 ]
 }
 
