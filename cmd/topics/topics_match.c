@@ -5,6 +5,7 @@
 #include "cmd/topics/topics_int.h"
 
 #include "base/near.h"
+#include "base/warning.h"
 #include "client/admin/admin.h"
 
 void topics_suggest(struct topics *t, struct err *err)
@@ -41,16 +42,32 @@ bool topics_is_named(const struct topics *t, struct str name)
 	return false;
 }
 
+/* An empty report means "all is well". */
+static bool match_is_verdict(const struct topics_args *args)
+{
+	return args->under_replicated || args->unavailable || args->under_min_isr ||
+	       args->at_min_isr;
+}
+
+/* A verdict on the whole cluster must not pass for what it could not see. Users with the ACLs of
+ * an application can never rule out hidden topics, so that only counts if they see none. */
+static void match_check_verdict(struct topics *t, const struct topic_set *set)
+{
+	bool is_blind = set->count == 0 && hidden_are_possible(&set->hidden);
+
+	if (is_blind && !hidden_warning(&set->hidden))
+		warning(WARN_UNCHECKED, "no topic is visible, and ACLs may hide some (this needs "
+					"Describe on the topics)");
+	t->is_partial |= is_blind || set->hidden.count > 0;
+}
+
 static struct topic_query match_query(const struct topics *t)
 {
 	const struct topics_args *args = t->args;
-	/* An empty report means "all is well". */
-	bool is_verdict = args->under_replicated || args->unavailable || args->under_min_isr ||
-			  args->at_min_isr;
 	struct topic_query query = {
 		.args = args->topics,
 		.syntax = t->policy.names_are_patterns ? FILTER_REGEX : FILTER_NAMES,
-		.searches_hidden = is_verdict || verb_is(t->run, "alter delete"),
+		.searches_hidden = match_is_verdict(args) || verb_is(t->run, "alter delete"),
 	};
 
 	if (!t->policy.names_are_patterns && verb_is(t->run, "delete"))
@@ -79,6 +96,8 @@ static int match_all(struct topics *t, bool is_error, struct topic_names *out, b
 		return topics_denied(t, "describe", set.denied.names[0], err);
 	}
 	rc = topic_set_report(&set, is_error, err);
+	if (match_is_verdict(t->args) && query.args.count == 0)
+		match_check_verdict(t, &set);
 	if (rc != E_NOT_FOUND)
 		return rc;
 	t->unmatched = set.unmatched;

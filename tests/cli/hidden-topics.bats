@@ -66,6 +66,22 @@ json()
 	run -5 kav topics describe shop.pay absent
 }
 
+@test "hidden: a check of all partitions does not pass for those that it cannot see" {
+	run -7 bob topics describe --under-replicated-partitions
+	out_has "shop.orders, stock, which ACLs hide"
+	run -0 alice topics describe --under-min-isr-partitions
+	out ""
+	run -0 kav topics describe --unavailable-partitions
+	out ""
+
+	kav users create "$T" --password secret
+	set -- kav topics describe --under-replicated-partitions --profile lab-alice \
+		--command-property "sasl.jaas.config=ScramLoginModule required username=\"$T\" password=\"secret\";"
+	wait_for 60 "$@" --topic '.*' --if-exists
+	run -7 "$@"
+	out_has "no topic is visible, and ACLs may hide some"
+}
+
 @test "hidden: listings stay quiet" {
 	for pattern in '.*' 'shop.*' '(shop.p.y)'; do
 		run -0 bob topics list "$pattern"
