@@ -3,11 +3,17 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin/admin.h"
+#include "cluster/activity.h"
+#include "cluster/ids.h"
 #include "monitor/age.h"
+
+#include <stdlib.h>
 
 /* 2011-01-01. An earlier timestamp is typically in seconds, or the time of a historical event. */
 #define TIMESTAMP_MS_MIN INT64_C(1293840000000)
 #define MAX_TIMESTAMP_VERSION 7
+/* A timestamp that precedes the arrival by less than this is taken for the time of the write. */
+#define ARRIVAL_DELAY_MS_MAX 60000
 
 /* The offsets that are looked up; each has one position for every partition. */
 enum { LOOKUP_START, LOOKUP_END, LOOKUP_NEWEST, LOOKUP_COUNT };
@@ -119,6 +125,66 @@ static void last_write_add_target(const struct peek_target *t)
 		last_write_add_error(t->owner, t->error);
 }
 
+static bool last_write_precedes(const struct last_write *w, int64_t arrival_ms)
+{
+	return w->status != LAST_WRITE_NEVER && w->timestamp < arrival_ms - ARRIVAL_DELAY_MS_MAX;
+}
+
+/* The leaders of the topics whose records may have arrived long after their timestamps. */
+static struct ids arrivals_leaders(const struct last_write *writes, size_t count,
+				   struct arena *arena)
+{
+	struct ids leaders = {0};
+	int64_t now_ms = clock_wall_ms();
+
+	for (const struct last_write *w = writes; w < writes + count; w++) {
+		if (!last_write_precedes(w, now_ms))
+			continue;
+		for (int32_t i = 0; i < w->topic->partitions_count; i++) {
+			int32_t id = w->topic->partitions[i].leader_id;
+
+			if (id >= 0 && !ids_have(leaders, id))
+				leaders = ids_union(arena, leaders, (struct ids){&id, 1});
+		}
+	}
+	return leaders;
+}
+
+static int last_write_order(const void *name, const void *element)
+{
+	const struct last_write *w = element;
+
+	return str_cmp(*(const struct str *)name, w->topic->name);
+}
+
+/* Brokers that do not report their clients leave the timestamps to decide. */
+static int arrivals_read(struct admin_batch *batch, struct last_write *writes, size_t count,
+			 struct err *err)
+{
+	const struct ids leaders = arrivals_leaders(writes, count, &batch->arena);
+	const struct activity_query query = {ACTIVITY_CLIENTS, .broker_ids = leaders.items,
+					     .broker_count = (size_t)leaders.count};
+	const struct cluster_activity activity =
+		cluster_activity_read(batch, &query, &batch->arena);
+	int64_t now_ms = clock_wall_ms();
+
+	for (int32_t i = 0; i < activity.all.clients_count; i++) {
+		const struct node_activity_client *c = &activity.all.clients[i];
+
+		for (int32_t k = 0; k < c->uses_count; k++) {
+			const struct node_activity_use *use = &c->uses[k];
+			struct last_write *w =
+				bsearch(&use->topic, writes, count, sizeof(*w), last_write_order);
+
+			if (w && use->write_age_ms >= 0 &&
+			    last_write_precedes(w, now_ms - use->write_age_ms))
+				w->timestamp = now_ms - use->write_age_ms;
+		}
+	}
+	return activity.is_interrupted ? err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED))
+				       : 0;
+}
+
 int last_writes_read(struct admin_batch *batch, struct peek *peek, struct last_write *writes,
 		     size_t count, struct err *err)
 {
@@ -153,5 +219,5 @@ int last_writes_read(struct admin_batch *batch, struct peek *peek, struct last_w
 		rc = peek_run(peek, err);
 	for (size_t i = 0; i < peek->count; i++)
 		last_write_add_target(&peek->targets[i]);
-	return rc;
+	return rc < 0 ? rc : arrivals_read(batch, writes, count, err);
 }

@@ -1,8 +1,11 @@
-/* When topics were last written to, as far as the timestamps of their records tell.
+/* When topics were last written to.
  *
  * A partition's last write is its highest timestamp, which ListOffsets reports since Kafka 3.0 to a
  * user with Describe on the topic. If the broker is older, or that timestamp is implausible, it is
- * the timestamp of the last batch, which needs Read. */
+ * the timestamp of the last batch, which needs Read.
+ *
+ * Producers choose the timestamps, so old ones can arrive now. kavka's broker remembers when its
+ * recent clients wrote to a topic (cluster/activity.h), and that time counts if it is later. */
 #ifndef KAVKA_MONITOR_LAST_WRITE_H
 #define KAVKA_MONITOR_LAST_WRITE_H
 
@@ -28,9 +31,9 @@ struct last_write {
 	bool has_emptied;
 };
 
-/* Completes `writes`, in one round trip unless records must be fetched. `peek` is zeroed except for
- * its optional progress callback. Returns 0 or the error of a call; after E_INTERRUPTED, `writes`
- * has what is known. */
+/* Completes `writes`, which are sorted by name, in two round trips unless records must be fetched.
+ * `peek` is zeroed except for its optional progress callback. Returns 0 or the error of a call;
+ * after E_INTERRUPTED, `writes` has what is known. */
 MUST_USE int last_writes_read(struct admin_batch *batch, struct peek *peek,
 			      struct last_write *writes, size_t count, struct err *err);
 

@@ -25,6 +25,21 @@ setup()
 teardown()
 {
 	[ "${#started[@]}" -eq 0 ] || kill "${started[@]}" 2>/dev/null || true
+	[ ! -d own ] || "$support_dir/broker" stop "$PWD/own"
+}
+
+# For a test that restarts the broker, which then forgets when records have arrived.
+use_own_broker()
+{
+	KAVKA_BOOTSTRAP_SERVERS=$("$support_dir/broker" start "$PWD/own" "${OPEN_ACLS[@]}" \
+		log.retention.ms=-1)
+}
+
+forget_arrivals()
+{
+	"$support_dir/broker" stop "$PWD/own"
+	"$support_dir/broker" restart "$PWD/own"
+	kav wait --in-sync --timeout 60s
 }
 
 create()
@@ -232,6 +247,7 @@ fetch_denials()
 		(.lastWriteTimestamp | if . then $NOW_MS - . else . end | days)] | join(\" \"))"
 	local name
 
+	use_own_broker
 	for name in busy future never old partial removed seconds skewed; do
 		echo "$T-$name"
 	done | xargs timeout 100 "$KAVKA_BIN" topics create --quiet --wait -p 2 \
@@ -248,6 +264,7 @@ fetch_denials()
 	write "$T-seconds" 0 $((NOW_MS / DAY_MS - 20))
 	write "$T-skewed" 0 -2
 	write "$T-skewed" 0 2
+	forget_arrivals
 	prints '["busy known 1","future implausible ","never never ","old known 40",'`
 		`'"partial known 50","removed removed ","seconds implausible ","skewed known 2"]' \
 		"$summary" topics list "$T-.*" --activity
@@ -278,13 +295,23 @@ fetch_denials()
 @test "topics list --idle: omits the topics of services" {
 	local name
 
+	use_own_broker
 	kav topics create "$T"-{a-changelog,b-changelog,busy-changelog,old,schemas} -p 1 --wait
 	commit "$T-a" "$T-old" 0
 	for name in a-changelog b-changelog old schemas; do
 		kav producer "$T-$name" --value v --timestamp $((NOW_MS - 90 * DAY_MS))
 	done
 	kav producer "$T-busy-changelog" --value v
+	forget_arrivals
 	run -0 --separate-stderr kav topics list "$T-.*" --idle 30d
 	out "$T-b-changelog"$'\n'"$T-old"
 	err "kavka topics: not listed: a service may keep its state in $T-a-changelog, $T-schemas"
+}
+
+@test "topics list --idle: omits a topic that has just received old records" {
+	[ "${KAVKA_BROKER:-kavka}" = kavka ] || skip "only kavka's broker knows of arrivals"
+	create "$T"
+	write "$T" 0 60
+	prints '[]' . topics list "$T" --idle 30d
+	prints true ".[0].lastWriteTimestamp >= $NOW_MS - 1000" topics list "$T" --activity
 }

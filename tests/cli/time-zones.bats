@@ -80,7 +80,7 @@ outcome()
 	[ "$cell" = 2024-03-01T11:30:00.000+02:00 ]
 	[ "$(TZ=EST5 kav topics count "$T" --until "$cell")" = 2 ]
 	run -0 kav topics list "$T" --activity
-	out_has " 2024-03-01T14:30:00+02:00 "
+	[[ $output =~ T[0-9:]{8}\+0[23]:00 ]]
 }
 
 @test "time zones: Apache's names keep UTC and milliseconds" {
