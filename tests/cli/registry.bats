@@ -67,6 +67,17 @@ consume()
 	lists "$T/a" "$T/a" registry list --deleted
 }
 
+@test "registry: --version selects the subject's version" {
+	registry register "$T" user.avsc
+	[ "$(registry show "$T" --version 1 | jq -r .name)" = User ]
+	run -5 registry show "$T" --version 2
+	run -2 registry delete "$T" 1 --version 2
+	run -2 registry delete --regex "$T" --version 1
+	run -5 registry delete "$T" --version 2
+	registry delete "$T" --version 1
+	run -5 registry show "$T" 1
+}
+
 @test "registry: what is not there is exit 5, in one line" {
 	run registry show "$T"
 	[ "$status" -eq 5 ]

@@ -64,11 +64,16 @@
 		"dry-run", OPT_FLAG, AT(dry_run), .help = "Only show what would be done." \
 	}
 
+#define OPT_VERSION \
+	{"version", OPT_STRING, AT(version), .arg = "version", \
+	 .help = "The subject's version, instead of the second operand."}
+
 static const struct opt list_opts[] = {OPTS_WHERE, OPT_DELETED("Include soft-deleted subjects."),
 				       OPT_END};
-static const struct opt show_opts[] = {OPTS_WHERE, OPT_END};
+static const struct opt show_opts[] = {OPTS_WHERE, OPT_VERSION, OPT_END};
 static const struct opt sample_opts[] = {
 	OPTS_WHERE,
+	OPT_VERSION,
 	{"message", OPT_STRING, AT(registry.value_message), .arg = "message",
 	 .help = "The Protobuf message type; defaults to the first in the schema."},
 	{"if-exists", OPT_FLAG, AT(if_exists), .summary = "Succeed if the schema does not exist",
@@ -81,6 +86,7 @@ static const struct opt register_opts[] = {OPTS_WHERE, OPT_TYPE, OPT_END};
 static const struct opt compatibility_opts[] = {OPTS_WHERE, OPT_GLOBAL, OPT_DRY_RUN, OPT_END};
 static const struct opt delete_opts[] = {
 	OPTS_WHERE,
+	OPT_VERSION,
 	{"regex", OPT_STRING, AT(regex), .arg = "pattern", .flags = OPT_SELECTS,
 	 .summary = "All subjects that match",
 	 .help = "Delete all subjects whose whole name matches this regular expression."},
@@ -154,6 +160,15 @@ int session_open(struct session *s, struct run *run, void *args, unsigned min, u
 	rc = output_format(&s->args->output, &s->format, err);
 	if (rc < 0)
 		return rc;
+	if (s->args->version) {
+		if (run->word_count != 1)
+			return err_set(err, E_USAGE, "--version requires exactly one subject");
+
+		const char *words[] = {run->words[0], s->args->version};
+
+		run->words = arena_memdup(&run->arena, words, sizeof(words));
+		run->word_count = ARRAY_LEN(words);
+	}
 	if (run->word_count < min)
 		return err_set(err, E_USAGE, "say: %s %s", run->name, run->command->words);
 	if (run->word_count > max)

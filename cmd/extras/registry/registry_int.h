@@ -16,7 +16,7 @@ struct registry_command_args {
 	struct registry_args registry;
 	struct cluster_args cluster;
 	struct output_args output;
-	const char *type, *regex;
+	const char *type, *regex, *version;
 	struct opt_list references;
 	bool deleted, permanent, global, if_exists, dry_run;
 };
