@@ -1,7 +1,9 @@
 /* storage: format and inspect a broker's directories (kafka-storage). */
+#include "cmd/cli/admin/config_words.h"
 #include "cmd/cli/admin/feature_levels.h"
 #include "cmd/storage/storage_int.h"
 
+#include "base/affix.h"
 #include "base/env.h"
 #include "base/home.h"
 #include "base/host_port.h"
@@ -234,6 +236,23 @@ static void storage_protect(const struct config *config)
 	umask(umask(0) | mask);
 }
 
+/* A credential is "MECHANISM=[name=alice,...]", in any order and with optional quotes. */
+static int storage_check_users(const struct opt_list *credentials, struct err *err)
+{
+	for (unsigned i = 0; i < credentials->count; i++) {
+		for (const char *at = credentials->items[i]; *at; at += strcspn(at, "[,")) {
+			at += strspn(at, "[, ");
+			if (!text_starts_with(at, "name="))
+				continue;
+			at += strlen("name=");
+			at += *at == '"';
+			if (config_check_user((struct str){at, strcspn(at, "\",]")}, err) < 0)
+				return E_USAGE;
+		}
+	}
+	return 0;
+}
+
 static int storage_format_run(struct run *run, void *data)
 {
 	struct storage_args *args = data;
@@ -251,6 +270,8 @@ static int storage_format_run(struct run *run, void *data)
 		err_set(&err, E_USAGE, "--cluster-id is empty");
 		return help_usage(run, &err);
 	}
+	if (!run->is_apache && storage_check_users(&args->scram, &err) < 0)
+		return help_usage(run, &err);
 	env_posix_init(&env);
 	rc = storage_load_kraft(args->config, &config, &err);
 	if (rc == 0) {
