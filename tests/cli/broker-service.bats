@@ -363,7 +363,7 @@ AUTHORIZER=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAu
 	wait_for 60 grep 'orders-0: leader changed from 2 to 1' 1.log
 	echo x | kav_b producer orders
 	wait_for 60 grep 'orders-0: deleted .* at 1: retention.bytes exceeded' 1.log
-	kav_b configs set --topic orders retention.bytes=-1 retention.ms=1
+	kav_b configs set --topic orders retention.bytes=-1 retention.ms=1ms
 	echo x | kav_b producer orders
 	wait_for 60 grep 'orders-0: deleted .* at 2: retention.ms exceeded' 1.log
 }

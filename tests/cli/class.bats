@@ -139,7 +139,7 @@ denied()
 	denied ann producer anna.diary <<<forged
 	run ! as ann topics delete anna.diary
 	denied ann topics create anna.other
-	denied ann configs alter --topic anna.diary --add-config retention.ms=1
+	denied ann configs alter --topic anna.diary --add-config retention.ms=1ms
 	denied ann consumer ann.diary --group anna.readers --exit
 	denied ann producer ann.diary --transactional-id anna.bank <<<x
 	denied ann acls add anna.diary --allow-principal User:ann

@@ -85,7 +85,7 @@ await_local_retention()
 {
 	local end
 
-	kav_b topics --create --topic "later$T" --partitions 1 --config retention.ms=1
+	kav_b topics --create --topic "later$T" --partitions 1 --config retention.ms=1ms
 	for end in 1 2; do
 		echo a | put "later$T"
 		T=later$T wait_for 60 offset_is earliest $end
@@ -134,7 +134,7 @@ has_no_objects()
 @test "tiered storage: an upload does not bring remote retention forward" {
 	BROKER=$(start_other "kavka.remote.storage.url=$PWD/store" \
 		remote.log.manager.task.interval.ms=3600000)
-	create retention.ms=1
+	create retention.ms=1ms
 	put_remote 1 10
 	put_remote 11 20
 	offset_is earliest 0
@@ -254,7 +254,7 @@ has_no_objects()
 	kav_b delete-records --offset-json-file offsets
 	wait_for 60 test ! -e "$first"
 	[ "$(got "$T" | xargs)" = "8 9 10" ]
-	alter retention.ms=1
+	alter retention.ms=1ms
 	wait_for 60 has_no_objects
 	offset_is earliest 10
 	offset_is latest-tiered 9
@@ -345,7 +345,7 @@ has_no_objects()
 	wait_for 60 grep -q "$T-0: cannot upload" "$BATS_FILE_TMPDIR/broker/log"
 	seq 6 10 | put "$T"
 	offset_is earliest 0
-	alter retention.ms=1
+	alter retention.ms=1ms
 	wait_for 60 offset_is earliest 10
 }
 

@@ -67,7 +67,7 @@ delete()
 @test "migrate: records that have expired on the target are not repeated" {
 	create a "$T"
 	migrate
-	b configs alter "$T" --add-config retention.ms=1
+	b configs alter "$T" --add-config retention.ms=1ms
 	empty b "$T"
 	end=$(b offsets --topic "$T")
 	migrate
@@ -189,7 +189,7 @@ delete()
 	a configs alter "$T-to" --add-config message.timestamp.type=LogAppendTime
 	empty a "$T-to"
 	run -7 a copy "$T" "$T-to"
-	a configs alter "$T-to" --add-config retention.ms=1
+	a configs alter "$T-to" --add-config retention.ms=1ms
 	wait_for 60 a copy "$T" "$T-to"
 }
 

@@ -96,7 +96,7 @@ doctor_accepts()
 @test "tunnels: a bootstrap.servers property keeps the profile only for the profile's own brokers" {
 	export HOME=$PWD
 	unset KAVKA_BOOTSTRAP_SERVERS KAVKA_PROFILE
-	"$KAVKA_BIN" profile add work -b kafka.invalid:9094,kafka.invalid:9093 --from "${tls[1]}" "kavka.address.map=*=$TLS"
+	"$KAVKA_BIN" profile add work -b kafka.invalid:9094,kafka.invalid:9093 --from "${tls[1]}" "kavka.address.map=*=$TLS" --use
 	round_trip --command-property bootstrap.servers=kafka.invalid:9093
 	run "$KAVKA_BIN" topics list --command-property "bootstrap.servers=$OTHER"
 	expect 0

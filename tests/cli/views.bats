@@ -173,7 +173,7 @@ shows()
 	populate
 	kav acls add --allow-principal User:ANONYMOUS --consumer -t "$T" -g "$T"
 	# The broker itself is anonymous too. This denies all else on the cluster, even a listing.
-	run kav acls add --allow-principal User:ANONYMOUS --cluster --operation ClusterAction
+	run kav acls add --allow-principal User:ANONYMOUS --cluster --operation ClusterAction --force
 	is_denied() { ! kav acls list; }
 	wait_for 60 is_denied
 

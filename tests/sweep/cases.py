@@ -140,7 +140,7 @@ CASES = [
     Case("configs describe --json --entity-type topics", is_listing=True),
     Case("configs describe --json --broker 1"),
     Case("configs describe --json --user u-@"),
-    Case("configs alter --json b-@ --add-config retention.ms=1 --dry-run", warns="warning"),
+    Case("configs alter --json b-@ --add-config retention.ms=1ms --dry-run", warns="warning"),
     Case("configs alter --json b-@ --add-config retention.ms=964000000", TOPICS, CONFIGS),
     Case("configs unset --json b-@ retention.ms", TOPICS, CONFIGS),
     Case("client-metrics list --json"),

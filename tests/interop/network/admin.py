@@ -147,7 +147,7 @@ class RoundTrips(ClusterTest):
             ("groups peek g0", '"offset":0', 30),
             ("groups list -t t", '"group"', 30),
             ("topics list t.* --activity", '"lastWriteStatus":"never"', 30),
-            ("configs set t.* retention.ms=1 --dry-run", '"entityName"', 31),
+            ("configs set t.* retention.ms=1ms --dry-run", '"entityName"', 31),
         ]:
             with self.subTest(line):
                 self.assertEqual(self.assert_round_trips(f"{line} --json", 20).count(text), count)
