@@ -6,7 +6,7 @@
 # Apache's. The .bats files are separate so that their labs run in parallel.
 
 # LESSON:STEP for each step whose subject is a warning. All others must be quiet.
-declare -ga demonstrated_warnings=(durability:1 keys:4)
+declare -ga demonstrated_warnings=(durability:1 keys:4 retention:3 tiered-storage:5 ask_doctor:8)
 
 # as USER ARGUMENT...: kavka with that user's home.
 as()
