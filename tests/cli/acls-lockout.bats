@@ -23,6 +23,7 @@ setup()
 teardown()
 {
 	[ "${#pids[@]}" -eq 0 ] || kill -9 "${pids[@]}"
+	[ ! -d source ] || "$support_dir/kavka-broker" stop "$PWD/source"
 }
 
 start_cluster()
@@ -39,6 +40,8 @@ start_cluster()
 		cat >>$node.conf <<-END
 		log.dirs=$PWD/data$node
 		kavka.shards=2
+		offsets.topic.replication.factor=1
+		offsets.topic.num.partitions=1
 		controller.listener.names=CONTROLLER
 		controller.quorum.voters=1@$CONTROLLER
 		listener.security.protocol.map=CLIENT:SASL_PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
@@ -145,4 +148,24 @@ acl_count_is()
 	wait_for 60 acl_count_is 3
 	run -0 --separate-stderr as bob acls remove --cluster --dry-run
 	err_has "warning: a node that loses ClusterAction stops working: User:ann"
+}
+
+@test "restore, migrate: another cluster's ACLs do not lock out the target's nodes" {
+	local source refusal="would take ClusterAction from the target's nodes: 'User:ANONYMOUS'"
+
+	start_cluster User:root
+	source=$("$support_dir/kavka-broker" start "$PWD/source" "${OPEN_ACLS[@]}" \
+		super.users=User:ANONYMOUS)
+	kav acls add --cluster --allow-principal User:ann -b "$source"
+	kav topics create orders --wait -b "$source"
+	kav backup saved -b "$source"
+	run -1 as root restore saved --cluster-wide --no-transactions
+	out_has "$refusal"
+	run -1 kav migrate -b "$source" --to "$SERVER" --to-config root.conf --cluster-wide
+	out_has "$refusal"
+	[ "$(as root topics list)" = started ]
+	as root acls add --cluster --allow-principal User:ANONYMOUS --operation ClusterAction
+	wait_for 60 acl_count_is 1
+	as root restore saved --cluster-wide --no-transactions
+	acl_count_is 2
 }
