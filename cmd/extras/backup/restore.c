@@ -14,6 +14,7 @@
 #include "client/admin/rights.h"
 #include "client/guard/guard.h"
 #include "output/print.h"
+#include "spec/lockout.h"
 #include "spec/protect.h"
 #include "wire/crc32c.h"
 
@@ -280,6 +281,8 @@ static int restore_spec(struct restore *r, const struct spec *spec, enum spec_st
 	}
 	if (step != STEP_APPLY && !output_is_quiet())
 		spec_print_messages(job->run->name, &plan.notes);
+	if (rc == 0)
+		rc = spec_check_lockout(&plan, job->connection.client, err);
 	if (rc == 0 && step == STEP_APPLY)
 		rc = spec_apply(&plan, job->connection.client, NULL, err);
 	if (rc == 0 && step == STEP_APPLY)

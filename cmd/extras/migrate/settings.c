@@ -10,6 +10,7 @@
 #include "client/admin/rights.h"
 #include "output/print.h"
 #include "spec/confine.h"
+#include "spec/lockout.h"
 #include "spec/protect.h"
 #include "spec/users.h"
 #include "transfer/configs.h"
@@ -142,6 +143,8 @@ static int settings_plan(struct migrate *m, const struct spec *spec, enum settin
 	progress_hide();
 	if (step != SETTINGS_APPLY && !output_is_quiet())
 		spec_print_messages(m->run->name, &plan.notes);
+	if (rc == 0 && !m->args->verify)
+		rc = spec_check_lockout(&plan, m->target.client, err);
 	if (rc == 0 && step == SETTINGS_APPLY)
 		rc = spec_apply(&plan, m->target.client, NULL, err);
 	if (rc == 0 && step != SETTINGS_PREPARE && m->format == OUTPUT_JSON)
