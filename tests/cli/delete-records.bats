@@ -67,7 +67,7 @@ before()
 	run --separate-stderr "${own[@]}" --topic "$T" --before 4 --dry-run
 	expect 0
 	out "partition: $T-0"$'\tlow_watermark: 4'
-	run -1 "${own[@]}" --topic "$T" --before ''
+	run -2 "${own[@]}" --topic "$T" --before ''
 	run -1 "${own[@]}" --topic "$T" --before -7 --dry-run
 	run -0 got "$T"
 	[ "${#lines[@]}" -eq 10 ]
