@@ -496,7 +496,8 @@ static int table_check_rows(const struct table *t, struct err *err)
 {
 	const bool has_caption = table_has_caption(t), has_teams = table_has_teams(t);
 	const bool has_full_rows = table_has_full_rows(t);
-	const struct row *trailer = table_find_trailer(t), *first = NULL;
+	const struct row *trailer = table_find_trailer(t);
+	int rc = 0;
 
 	for (const struct row *row = t->rows; row < t->rows + t->count; row++) {
 		const bool is_doubtful = (row == t->rows && has_caption) || row >= trailer ||
@@ -504,18 +505,16 @@ static int table_check_rows(const struct table *t, struct err *err)
 					 (!has_teams && row_is_heading(t, row)) ||
 					 row_is_footer(t, row);
 
-		if (is_doubtful && first)
+		if (is_doubtful && rc < 0)
 			output_note(t->run, "line %lld looks like a heading or footer: %s",
 				    (long long)row->line, row_join(t->a, row, UINT64_MAX));
 		else if (is_doubtful)
-			first = row;
+			rc = err_set(err, E_MALFORMED,
+				     "line %lld looks like a heading or footer: delete it, or for "
+				     "a student, write the full name and an id or address: %s",
+				     (long long)row->line, row_join(t->a, row, UINT64_MAX));
 	}
-	if (!first)
-		return 0;
-	return err_set(err, E_MALFORMED,
-		       "line %lld looks like a heading or footer: delete it, or for a student, "
-		       "write the full name and an id or address: %s",
-		       (long long)first->line, row_join(t->a, first, UINT64_MAX));
+	return rc;
 }
 
 /* ---- The list -------------------------------------------------------------------------------- */
