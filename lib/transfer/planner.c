@@ -154,13 +154,19 @@ bool planner_is_offline(const struct client *client, struct str name, int32_t pa
 int planner_list_offsets(struct client *client, int64_t timestamp, bool read_committed,
 			 bool skips_unavailable, struct position *at, size_t count, struct err *err)
 {
+	for (size_t i = 0; i < count; i++)
+		at[i].offset = timestamp;
+	return planner_look_up(client, read_committed, skips_unavailable, at, count, err);
+}
+
+int planner_look_up(struct client *client, bool read_committed, bool skips_unavailable,
+		    struct position *at, size_t count, struct err *err)
+{
 	struct admin_batch batch;
 	int rc;
 
-	for (size_t i = 0; i < count; i++) {
-		at[i].offset = timestamp;
+	for (size_t i = 0; i < count; i++)
 		client_want_topic(client, at[i].topic, false);
-	}
 	rc = skips_unavailable ? mark_leaderless(client, at, count, err) : 0;
 	admin_batch_init(&batch, client, skips_unavailable);
 	if (rc == 0)

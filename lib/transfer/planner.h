@@ -70,6 +70,9 @@ static inline int64_t planner_held_count(const struct planned_part *part)
 MUST_USE int planner_list_offsets(struct client *client, int64_t timestamp, bool read_committed,
 				  bool skips_unavailable, struct position *at, size_t count,
 				  struct err *err);
+/* The same where the `offset` of each position is its own timestamp. */
+MUST_USE int planner_look_up(struct client *client, bool read_committed, bool skips_unavailable,
+			     struct position *at, size_t count, struct err *err);
 /* Whether the client's metadata shows the partition without a leader. */
 bool planner_is_offline(const struct client *client, struct str name, int32_t partition);
 /* Describes the `error` of a partition, and returns E_KAFKA. */
