@@ -5,13 +5,17 @@
  * A target of several sources gets the configs of the first, widened so that it keeps whatever any
  * of them keeps.
  *
- * A target that exists keeps its configs. If they would remove or alter records that the source
- * keeps (transfer/conflict.h), a job's first run is refused. Later they count as intended. */
+ * A target that exists keeps its configs. A job's first run is refused if the target's cleanup
+ * policy or timestamp type would remove or alter records (transfer/conflict.h), or if it retains
+ * less than the source and would discard the start of the range on arrival. Later its configs count
+ * as intended. */
 #include "cmd/copy/copy_int.h"
 
 #include "base/warning.h"
+#include "client/admin/peek.h"
 #include "transfer/conflict.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 /* Whether `a` keeps or accepts more than `b`, by a config that both have. */
@@ -176,8 +180,15 @@ static void target_compare(struct copying *c, struct copy_topic *t,
 			   const struct topic_configs *source, const struct topic_configs *configs,
 			   struct arena *arena)
 {
-	struct conflict conflict = conflict_find(source, configs, arena);
 	struct copy_target *target = t->target;
+	struct topic_configs policy = {0};
+
+	/* A lower limit is no conflict by itself: see targets_check_retention(). */
+	if (topic_configs_find(source, STR_LIT("cleanup.policy")))
+		topic_configs_set(&policy, *topic_configs_find(source, STR_LIT("cleanup.policy")),
+				  arena);
+
+	const struct conflict conflict = conflict_find(&policy, configs, arena);
 
 	t->is_compared = true;
 	t->hides_configs = source->error == KERR_TOPIC_AUTHORIZATION_FAILED;
@@ -186,6 +197,8 @@ static void target_compare(struct copying *c, struct copy_topic *t,
 	retention_check_configure(&target->expiry, configs);
 	if (target->is_created)
 		target->expiry.retention_ms = 0; /* it keeps what its source keeps */
+	else
+		retention_check_compare(&target->expiry, source, configs);
 	if (!configs->error)
 		target->is_compacted = topic_configs_has_policy(configs, "compact");
 	if (conflict.kind != CONFLICT_NONE && !target->is_created)
@@ -235,11 +248,95 @@ int targets_compare_configs(struct copying *c, struct err *err)
 	return rc;
 }
 
+/* What the first record of a partition's range tells about the range. */
+struct range_head {
+	const struct copy_part *part;
+	int64_t end_offset;
+	int64_t timestamp; /* -1: the range is empty, or could not be read */
+	double size_bytes; /* of the range, if all its batches are like the first */
+};
+
+static void range_head_visit(struct peek_target *at, const struct batch *b, const struct record *r)
+{
+	struct range_head *head = at->owner;
+
+	if (!r || r->offset >= head->end_offset)
+		return;
+	head->timestamp = r->timestamp;
+	head->size_bytes = (double)(head->end_offset - r->offset) * (double)b->size_bytes /
+			   (b->last_offset_delta + 1.0);
+}
+
+/* Sets the topic's conflict if its target would discard this range's first record on arrival. */
+static void range_head_judge(struct copying *c, const struct range_head *head)
+{
+	struct copy_topic *t = head->part->topic;
+	const struct copy_target *target = t->target;
+	const struct retention_check *limits = &target->expiry;
+	const bool keeps_timestamps = !c->options.pipe || c->options.is_pipe_json;
+	/* Source partitions for each of the target. */
+	const double share = MAX(1.0, (double)t->part_count / MAX(target->partition_count, 1));
+
+	if (limits->has_shorter_time && keeps_timestamps &&
+	    retention_check_expires(limits, head->timestamp))
+		t->conflict = arena_printf(&c->arena,
+					   "%.*s has retention.ms=%" PRId64 " on the target, which "
+					   "the oldest record of the range has already passed",
+					   STR(target->name), limits->retention_ms);
+	else if (limits->smaller_bytes > 0 &&
+		 head->size_bytes * share > (double)limits->smaller_bytes)
+		t->conflict = arena_printf(&c->arena,
+					   "%.*s has retention.bytes=%" PRId64 " on the target, "
+					   "which is less than the range takes",
+					   STR(target->name), limits->smaller_bytes);
+}
+
+/* Reads the start of each range whose target retains less than its source. */
+static int targets_check_retention(struct copying *c, struct err *err)
+{
+	struct peek peek = {.client = c->source.client, .visit = range_head_visit};
+	size_t part_count = 0;
+
+	for (size_t i = 0; i < c->plan_count; i++)
+		part_count += (size_t)c->plan[i]->part_count;
+	peek.targets = arena_array(&c->session_arena, part_count + 1, sizeof(*peek.targets));
+	for (size_t i = 0; i < c->plan_count; i++) {
+		const struct copy_topic *t = c->plan[i];
+		const struct retention_check *limits = &t->target->expiry;
+
+		if (t->conflict || (!limits->has_shorter_time && limits->smaller_bytes == 0))
+			continue;
+		for (const struct copy_part *p = t->parts; p < t->parts + t->part_count; p++) {
+			const struct range_head head = {
+				.part = p,
+				.end_offset = MIN(p->end_offset, p->listed.last_stable_offset),
+				.timestamp = -1};
+
+			if (p->is_skipped || p->start_offset >= head.end_offset)
+				continue;
+			peek.targets[peek.count++] = (struct peek_target){
+				.topic = t->name,
+				.partition = p->index,
+				.offset = p->start_offset,
+				.owner = arena_memdup(&c->session_arena, &head, sizeof(head))};
+		}
+	}
+
+	int rc = peek.count > 0 ? peek_run(&peek, err) : 0;
+
+	for (size_t i = 0; rc == 0 && i < peek.count; i++)
+		range_head_judge(c, peek.targets[i].owner);
+	return rc;
+}
+
 int targets_check_conflicts(struct copying *c, bool is_first_plan, struct err *err)
 {
 	const bool refuses =
 		is_first_plan && !c->had_offsets && c->options.is_guarded && !c->options.forces;
+	int rc = refuses ? targets_check_retention(c, err) : 0;
 
+	if (rc < 0)
+		return rc;
 	for (size_t i = 0; i < c->plan_count; i++) {
 		struct copy_topic *t = c->plan[i];
 

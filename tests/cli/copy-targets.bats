@@ -628,6 +628,34 @@ has_two_members()
 	done
 }
 
+@test "copy: a target with a shorter retention takes a range that it would keep" {
+	k topics create "$T" -p 2
+	k topics create "$T-day" "$T-piped" -p 2 --config retention.ms=86400000 \
+		--config delete.retention.ms=1000
+	echo 1 | put "$T" --partition 1 --timestamp -3d
+	echo 2 | put "$T" --partition 1
+	echo 3 | put "$T" --partition 0
+	run -1 k copy "$T" "$T-day" --dry-run
+	run -1 k copy "$T" "$T-day"
+	out_has "$T-day has retention.ms=86400000 on the target"
+	k copy "$T" "$T-day" --since 1h
+	has "$T-day" "2 3"
+	# A job that has begun does not stop for age, and lines of text get new timestamps.
+	echo 4 | put "$T" --timestamp -3d
+	k copy "$T" "$T-day" --offset stored
+	k copy "$T" "$T-piped" --pipe cat
+}
+
+@test "copy: a target with a size limit takes a range that fits" {
+	k topics create "$T" -p 1
+	k topics create "$T-to" -p 1 --config retention.bytes=50000
+	seq -f %0999g 100 | put "$T"
+	run -1 k copy "$T" "$T-to"
+	out_has "$T-to has retention.bytes=50000 on the target"
+	k copy "$T" "$T-to" --offset 90
+	[ "$(values "$T-to" | wc -w)" -eq 10 ]
+}
+
 @test "copy: several results of --jq with one key are not written to a compacted target" {
 	k topics create "$T" -p 1 --config cleanup.policy=compact
 	echo '[1,2]' | put "$T" --key k
