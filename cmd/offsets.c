@@ -330,11 +330,14 @@ static int wanted_key_partition(struct wanted *w, const struct metadata_response
 				int32_t *partition, struct err *err)
 {
 	struct slice bytes = {.data = (const uint8_t *)w->key.data, .len = w->key.len};
-	struct key_placement placement = {.partitioner = w->partitioner};
+	const struct key_placement *placement = NULL;
 	int rc = w->serde != NULL;
 
 	if (w->follows_subject)
-		rc = survey_has_schema(&w->survey, w->serde, topic->name, SERDE_KEY, err);
+		rc = survey_has_subject(&w->survey, w->serde, topic->name, SERDE_KEY, err);
+	if (rc > 0 && w->follows_subject &&
+	    survey_check_format(&w->survey, topic->name, SERDE_KEY, true, err) < 0)
+		return err->code;
 	if (rc > 0) {
 		rc = serde_encode(w->serde, SERDE_KEY, topic->name, &(struct serde_origin){0},
 				  w->key, &bytes, err);
@@ -349,9 +352,14 @@ static int wanted_key_partition(struct wanted *w, const struct metadata_response
 		return rc;
 	if (bytes.len == 0 && w->partitioner == KEY_PARTITIONER_LIBRDKAFKA)
 		return err_set(err, E_USAGE, "librdkafka sends an empty key to any partition");
-	*partition = key_partition(placement.partitioner,
-				   (struct str){(const char *)bytes.data, bytes.len},
-				   topic->partitions_count);
+
+	const struct str key = {(const char *)bytes.data, bytes.len};
+	const enum key_partitioner hash =
+		placement ? key_placement_partitioner(placement) : w->partitioner;
+
+	*partition = placement ? key_placement_choose(placement, key) : -1;
+	if (*partition < 0)
+		*partition = key_partition(hash, key, topic->partitions_count);
 	return 0;
 }
 

@@ -30,6 +30,7 @@
 #include "cmd/cli/records/walk.h"
 #include "cmd/cli/records/part_format.h"
 #include "cmd/cli/records/place_opt.h"
+#include "cmd/cli/records/survey.h"
 #include "cmd/cli/terminal/prompt.h"
 #include "cmd/cli/terminal/shell_words.h"
 
@@ -131,6 +132,7 @@ enum sender_txn { SENDER_TXN_NONE, SENDER_TXN_OPEN, SENDER_TXN_FAILED, SENDER_TX
 struct sender {
 	struct connection connection;
 	struct producer *producer; /* NULL until it is needed */
+	struct survey survey;      /* as long as the producer */
 	struct timer watch;
 	enum sender_txn txn;
 	int64_t txn_started_ms;          /* at its first record; 0: it has none */
@@ -397,6 +399,9 @@ MUST_USE int sender_begin(struct console *c, const char *transactional_id, struc
 MUST_USE int sender_commit(struct console *c, struct err *err);
 MUST_USE int sender_abort(struct console *c, struct err *err);
 void sender_close(struct console *c);
+/* survey_check_format() for the selected topic. */
+MUST_USE int sender_check_format(struct console *c, enum serde_part part, bool is_serialized,
+				 struct err *err);
 
 /* ---- external.c ---- */
 

@@ -64,6 +64,7 @@ static int sender_open(struct console *c, const char *transactional_id, struct e
 		rc = producer_new(&s->producer, s->connection.client, &options, err);
 	if (rc == 0)
 		producer_resend_after_expiry(s->producer);
+	s->survey = (struct survey){.client = s->connection.client, .arena = &c->run->arena};
 	return rc;
 }
 
@@ -71,6 +72,8 @@ void sender_close(struct console *c)
 {
 	producer_free(c->sender.producer);
 	c->sender.producer = NULL;
+	survey_fini(&c->sender.survey);
+	c->sender.survey = (struct survey){0};
 	c->sender.txn = SENDER_TXN_NONE;
 	c->sender.txn_started_ms = 0;
 	session_disconnect(c, &c->sender.connection);
@@ -130,6 +133,39 @@ static void sender_registered(void *ctx, const char *text)
 static int sender_ensure_open(struct console *c, struct err *err)
 {
 	return c->sender.producer ? sender_check_txn(&c->sender, err) : sender_open(c, NULL, err);
+}
+
+/* The user is told if what follows, up to sender_end_wait(), takes long. */
+static void sender_begin_wait(struct console *c)
+{
+	c->sender.watch.fire = sender_watch;
+	client_timer_start(c->admin.client, &c->sender.watch, DELAY_MS);
+}
+
+static int sender_end_wait(struct console *c, int rc, struct err *err)
+{
+	client_timer_stop(c->admin.client, &c->sender.watch);
+	return rc == E_INTERRUPTED ? err_set(err, rc, "cancelled") : rc;
+}
+
+int sender_check_format(struct console *c, enum serde_part part, bool is_serialized,
+			struct err *err)
+{
+	if (c->display->args.registry.ignores_registry)
+		return 0;
+
+	int rc = sender_ensure_open(c, err);
+
+	if (rc < 0)
+		return rc;
+	sender_begin_wait(c);
+	rc = survey_check_format(&c->sender.survey, str_of(c->topic), part, is_serialized, err);
+	if (rc == E_INVALID) {
+		const struct err why = *err;
+
+		err_set(err, rc, "%s (\\format takes these options)", err_message(&why));
+	}
+	return sender_end_wait(c, rc, err);
 }
 
 /* Opens the producer, and gives a serializer. A format may be NULL. With `is_readable`, the text
@@ -192,14 +228,11 @@ static int sender_deliver(struct console *c, const struct producer_record *recor
 
 	if (s->txn == SENDER_TXN_OPEN && s->txn_started_ms == 0)
 		s->txn_started_ms = clock_wall_ms();
-	s->watch.fire = sender_watch;
-	client_timer_start(c->admin.client, &s->watch, DELAY_MS);
+	sender_begin_wait(c);
 	rc = producer_send_wait(s->producer, record, err);
 	if (rc == 0)
 		rc = producer_flush(s->producer, -1, err);
-	client_timer_stop(c->admin.client, &s->watch);
-	if (rc == E_INTERRUPTED)
-		err_set(err, rc, "cancelled");
+	rc = sender_end_wait(c, rc, err);
 	if (rc < 0 && s->txn == SENDER_TXN_OPEN)
 		return sender_fail_txn(s, rc, err);
 	if (rc < 0)
@@ -207,22 +240,49 @@ static int sender_deliver(struct console *c, const struct producer_record *recor
 	return rc;
 }
 
+/* Sends a key where a compacted topic has it. *out is as in survey_placement(). */
+static int sender_place(struct console *c, struct producer_record *record,
+			const struct key_placement **out, struct err *err)
+{
+	if (!record->key.data || record->partition >= 0)
+		return 0;
+	sender_begin_wait(c);
+
+	int rc = survey_placement(&c->sender.survey, record->topic, out, err);
+
+	if (rc == 0 && *out) {
+		record->key_partitioner = key_placement_partitioner(*out);
+		record->partition = key_placement_choose(
+			*out, (struct str){(const char *)record->key.data, record->key.len});
+	}
+	return sender_end_wait(c, rc, err);
+}
+
 /* Compaction and ordering work within a partition. So a key that was shown elsewhere is reported,
- * and its tombstone goes there too unless the user chose the partition. */
+ * and unless the user chose the partition, its tombstone goes wherever the key may be. */
 static int sender_route(struct console *c, struct producer_record record, struct err *err)
 {
-	bool follows_key = !record.value.data && record.partition < 0;
-	int rc = sender_deliver(c, &record, err);
-	int32_t chosen = c->sender.delivered_partition;
+	const struct str key = {(const char *)record.key.data, record.key.len};
+	const bool follows_key = !record.value.data && record.partition < 0;
+	const struct key_placement *placement = NULL;
+	int rc = sender_place(c, &record, &placement, err);
+
+	if (rc == 0)
+		rc = sender_deliver(c, &record, err);
+
+	const int32_t chosen = c->sender.delivered_partition;
 
 	for (int32_t i = 0; rc == 0 && record.key.data && i < receiver_partition_count(c); i++) {
-		if (i == chosen || !shown_keys_has(c, record.key, i))
+		const bool is_shown = shown_keys_has(c, record.key, i);
+		const bool may_have =
+			follows_key && placement && key_placement_may_have(placement, key, i);
+
+		if (i == chosen || (!is_shown && !may_have))
 			continue;
 		if (follows_key) {
-			console_say(
-				c, TONE_YELLOW,
-				"this key was shown in partition %d, which gets a tombstone too",
-				i);
+			console_say(c, TONE_YELLOW,
+				    "this key %s in partition %d, which gets a tombstone too",
+				    is_shown ? "was shown" : "may be", i);
 			record.partition = i;
 			rc = sender_deliver(c, &record, err);
 		} else {

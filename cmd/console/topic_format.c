@@ -1,5 +1,5 @@
-/* How the console serializes keys and values: in the format that the user gave, or else by the
- * rule of part_format.h.
+/* How the console serializes keys and values: in the format that the user gave, or else with
+ * the schema of the topic's subject.
  *
  * A given format follows the user to other topics, but the permission to store plain text among
  * serialized records does not. */
@@ -105,7 +105,7 @@ const char *topic_format_of(const struct console *c, enum serde_part part)
 {
 	const char *given = topic_format_given(c, part);
 
-	return given ? given : part_format_learned(&c->format.parts[part]);
+	return given ? given : c->format.parts[part].of_subject;
 }
 
 int topic_format_choose(struct console *c, enum serde_part part, const char **format,
@@ -118,20 +118,13 @@ int topic_format_choose(struct console *c, enum serde_part part, const char **fo
 	if (topic_format_is_forced(c, part))
 		return 0;
 	/* The subject may be newer than the last lookup, or the registry may be back. */
-	if (!part_format_learned(p) && (p->has_schema || !c->format.is_rechecked ||
-					(c->format.is_unknown[part] && !p->has_plain))) {
+	if (!p->of_subject && (p->has_schema || !c->format.is_rechecked ||
+			       (c->format.is_unknown[part] && !p->has_plain))) {
 		c->format.is_rechecked = true;
 		topic_format_look_up(c);
 	}
-
-	const char *learned = part_format_learned(p);
-
-	if (learned && !*format) {
-		*format = learned;
-		return 0;
-	}
 	/* Decoded records look like plain JSON, which the topic's consumers could not read. */
-	if (learned || p->has_schema)
+	if (*format && p->of_subject)
 		return err_set(err, E_INVALID,
 			       "the topic's %ss have a schema: use \\format --%s-format registry "
 			       "(or string, for plain text)",
@@ -141,12 +134,7 @@ int topic_format_choose(struct console *c, enum serde_part part, const char **fo
 			       "the topic's %ss may have a schema: try again, or for plain text "
 			       "use \\format --%s-format string",
 			       name, name);
-	if (p->of_subject && !p->has_warned) {
-		p->has_warned = true;
-		console_say(c, TONE_YELLOW,
-			    "sending plain text like the topic's %ss, although subject %s-%s has a "
-			    "schema (\\format --%s-format registry uses it)",
-			    name, c->topic, name, name);
-	}
-	return 0;
+	if (p->of_subject)
+		*format = p->of_subject;
+	return sender_check_format(c, part, p->of_subject != NULL, err);
 }

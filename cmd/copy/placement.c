@@ -9,17 +9,20 @@
  * hash. Otherwise a new job hashes all keys. */
 #include "cmd/copy/copy_int.h"
 
-#include "transfer/log_sample.h"
+#include "transfer/key_placement.h"
 
 /* None without proof. `rival` is the partitioner that the proof must rule out. */
 static int placement_sample(struct client *client, struct str topic, int32_t partition_count,
 			    enum key_partitioner rival, enum key_partitioner *out, struct err *err)
 {
-	struct partitioner_tally tally = {0};
-	int rc = log_sample_keys((struct log_sample){.client = client}, topic, partition_count,
-				 &tally, err);
+	struct key_placement placement;
 
-	*out = partitioner_tally_infer(&tally, rival);
+	key_placement_init(&placement, partition_count);
+
+	int rc = key_placement_sample(&placement, client, topic, err);
+
+	*out = key_placement_proven(&placement, rival);
+	key_placement_fini(&placement);
 	return rc;
 }
 

@@ -162,8 +162,8 @@ static const struct opt producer_opts[] = {
 	 .words = PARTITIONER_WORDS, .flags = OPT_OWN,
 	 .help = "The partitioner, which also overrides a record's own partition: java, "
 		 "librdkafka or sarama (that client's hash of the key), sticky (ignores keys) or "
-		 "round-robin. The default is java, unless the keys of a compacted topic prove "
-		 "another."},
+		 "round-robin. The default is java, but in a compacted topic a key goes where "
+		 "the topic's keys already are."},
 	{"transactional-id", OPT_STRING, AT(transactional_id), .arg = "id", .flags = OPT_OWN,
 	 .help = "Send the input in a transaction with this transactional id; read_committed "
 		 "consumers see all of it or none."},

@@ -3,7 +3,6 @@
 #include "cmd/producer/report.h"
 
 #include "base/clock.h"
-#include "base/units.h"
 #include "base/warning.h"
 #include "client/admin/admin.h"
 #include "client/admin/rights.h"
@@ -12,7 +11,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -146,15 +144,6 @@ static bool producing_raises_errors(const struct producing *p)
 	return p->args->sync && p->args->policy->sync_raises_errors;
 }
 
-static bool producing_infers_partitioner(const struct producing *p)
-{
-	const struct client_config *config = p->connection.config;
-
-	return p->args->policy->follows_topic &&
-	       !client_config_is_set(config, CC_PARTITIONER_CLASS) &&
-	       !client_config_bool(config, CC_PARTITIONER_IGNORE_KEYS) && !p->args->partitioner;
-}
-
 static void producing_note(void *ctx, const char *text)
 {
 	struct producing *p = ctx;
@@ -175,7 +164,6 @@ int producing_run(struct producing *p)
 	p->signals.react = producing_signalled;
 	p->signals.ctx = p;
 	p->maker.survey.client = p->connection.client;
-	p->infers_partitioner = producing_infers_partitioner(p);
 	p->delivery.run = p->run;
 	p->delivery.cluster = client_config_origin(p->connection.config);
 	p->delivery.unit = p->maker.unit;
@@ -201,7 +189,8 @@ int producing_run(struct producing *p)
 		uv_run(client_loop(p->connection.client), UV_RUN_NOWAIT);
 	producer_report_input(p);
 	code = producing_end(p, rc, &err);
-	timestamps_fini(p);
+	if (timestamps_end(p, code == EXIT_OK && !p->run->is_apache))
+		code = EXIT_PARTIAL;
 	typing_report_creation(p);
 	if (code == EXIT_OK)
 		delivery_resumed(&p->delivery);
@@ -298,65 +287,57 @@ int producing_check_size(const struct producing *p, struct err *err)
 		       bytes, (long long)bytes_max);
 }
 
-/* A timestamp in seconds dates the record in 1970, so retention would delete it at once. It is not
- * converted, because a copy of a topic that has such timestamps must keep them. */
-static int producing_check_timestamp(struct producing *p, const struct line_record *r,
-				     struct err *err)
-{
-	/* --timestamp has been read with its unit. */
-	if (r->timestamp == p->maker.timestamp || r->topic.len == 0 ||
-	    !time_has_other_unit(r->timestamp))
-		return 0;
-
-	int rc = survey_would_expire(&p->maker.survey, r->topic, r->timestamp, err);
-
-	if (rc <= 0)
-		return rc;
-	err_set(err, E_MALFORMED,
-		"retention can delete a record with the timestamp %" PRId64 " at once: write "
-		"milliseconds, or to keep that number, create or alter %.*s with retention.ms=-1",
-		r->timestamp, STR(r->topic));
-	return record_maker_locate(&p->maker, E_MALFORMED, err);
-}
-
-/* A dry run asks only about tombstones, since no other record is refused for its key. */
-static int producing_place(struct producing *p, struct producer_record *r, struct err *err)
-{
-	struct key_placement placement;
-
-	if (!p->infers_partitioner || !r->key.data || r->partition >= 0 || r->topic.len == 0 ||
-	    (p->args->is_dry_run && r->value.data))
-		return 0;
-
-	int rc = survey_placement(&p->maker.survey, r->topic, &placement, err);
-
-	if (rc == E_INTERRUPTED)
-		return rc;
-	if (rc < 0 && !p->args->is_dry_run)
-		return record_maker_locate(&p->maker, rc, err);
-	if (rc < 0) {
-		warning(WARN_UNCHECKED, "the partitioner of %.*s was not checked: %s",
-			STR(r->topic), err_message(err));
-		p->infers_partitioner = false;
-		return 0;
-	}
-	r->key_partitioner = placement.partitioner;
-	if (!placement.is_mixed || r->value.data)
-		return 0;
-	err_set(err, E_INVALID,
-		"the keys of %.*s were placed by two partitioners, so a tombstone may miss its "
-		"key: send it with each --partitioner (java, librdkafka, sarama), or to its "
-		"--partition",
-		STR(r->topic));
-	return record_maker_locate(&p->maker, E_INVALID, err);
-}
-
 static int producing_preview(struct producing *p, const struct line_record *r, struct err *err)
 {
 	if (producing_check_size(p, err) < 0)
 		return producing_refused(p, r, E_TOO_LARGE, err);
 	p->previewed_count++;
-	return preview_print(p, r);
+
+	int rc = preview_print(p, r);
+
+	return rc < 0 ? rc : timestamps_check(p, r->topic, r->timestamp, err);
+}
+
+/* Hands the record to the producer, and waits for room if necessary. */
+static int producing_append(struct producing *p, const struct producer_record *record,
+			    struct err *err)
+{
+	int rc = producer_send(p->producer, record, err);
+
+	if (rc != E_AGAIN)
+		return rc;
+	prompt_hide(p->prompt);
+	rc = producer_send_wait(p->producer, record, err);
+	/* A signal ends the reading; what was read goes out. A second signal ends all. */
+	if (rc == E_INTERRUPTED && !p->txns.is_used)
+		rc = producer_send_wait(p->producer, record, err);
+	prompt_show(p->prompt);
+	return rc;
+}
+
+/* Appends the record to its key's partition, and a tombstone also to the others that may have the
+ * key. */
+static int producing_append_placed(struct producing *p, struct producer_record record,
+				   const struct key_placement *placement, struct err *err)
+{
+	const struct str key = {(const char *)record.key.data, record.key.len};
+
+	record.key_partitioner = key_placement_partitioner(placement);
+	record.partition = key_placement_choose(placement, key);
+	if (record.value.data || key_placement_is_regular(placement))
+		return producing_append(p, &record, err);
+
+	const int32_t count = placement->partition_count;
+	const int32_t chosen = record.partition >= 0
+				       ? record.partition
+				       : key_partition(record.key_partitioner, key, count);
+	int rc = 0;
+
+	for (record.partition = 0; rc == 0 && record.partition < count; record.partition++)
+		if (record.partition == chosen ||
+		    key_placement_may_have(placement, key, record.partition))
+			rc = producing_append(p, &record, err);
+	return rc;
 }
 
 int producing_send(struct producing *p, const struct line_record *r, struct err *err)
@@ -378,31 +359,26 @@ int producing_send(struct producing *p, const struct line_record *r, struct err 
 	typing_check_key(p, r);
 	if (p->args->rate && !p->args->generate && producing_pace(p, INPUT_BACKLOG_US) < 0)
 		return E_INTERRUPTED;
-	rc = producing_check_timestamp(p, r, err);
-	if (rc == 0)
-		rc = producing_place(p, &record, err);
-	if (rc < 0)
-		return rc;
 	if (!p->producer)
 		return producing_preview(p, r, err);
+
+	const struct key_placement *placement = NULL;
+
+	if (p->args->policy->follows_topic && !p->args->partitioner && r->key.data &&
+	    r->partition < 0)
+		rc = survey_placement(&p->maker.survey, r->topic, &placement, err);
+	if (rc < 0)
+		return rc == E_INTERRUPTED ? rc : record_maker_locate(&p->maker, rc, err);
 	rc = txns_before(p, err);
 	if (rc < 0)
 		return rc;
-	rc = producer_send(p->producer, &record, err);
-	if (rc == E_AGAIN) {
-		prompt_hide(p->prompt);
-		rc = producer_send_wait(p->producer, &record, err);
-		/* A signal ends the reading; what was read goes out. A second signal ends all. */
-		if (rc == E_INTERRUPTED && !p->txns.is_used)
-			rc = producer_send_wait(p->producer, &record, err);
-		prompt_show(p->prompt);
-	}
+	rc = placement ? producing_append_placed(p, record, placement, err)
+		       : producing_append(p, &record, err);
 	if (rc < 0)
 		return producing_refused(p, r, rc, err);
 	p->done_line = p->maker.line_number + p->maker.extra_line_count;
-	if (r->timestamp >= 0)
-		timestamps_check(p, r->topic, r->timestamp);
-	if (p->args->sync) {
+	rc = timestamps_check(p, r->topic, r->timestamp, err);
+	if (rc == 0 && p->args->sync) {
 		rc = producer_flush(p->producer, -1, err);
 		p->is_told = rc < 0 && p->delivery.failed_count > 0 && !p->delivery.silent;
 	}

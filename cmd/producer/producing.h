@@ -41,7 +41,6 @@ struct producing {
 	bool has_text;           /* a line that is not blank was read */
 	bool is_in_document;     /* the last line was refused as a part of indented JSON */
 	bool checks_keys;        /* typing_check_key(), until it has warned */
-	bool infers_partitioner; /* no option or config selects one */
 	int64_t previewed_count; /* records */
 	const char *prompt_text;
 	struct prompt *prompt; /* NULL: a plain one */

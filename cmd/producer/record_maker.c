@@ -9,6 +9,8 @@
 #include "base/utf8.h"
 #include "format/field.h"
 #include "format/line_reader.h"
+#include "schema/record_id.h"
+#include "schema/schemas.h"
 #include "schema/serde_record.h"
 
 #include <errno.h>
@@ -84,7 +86,7 @@ int record_maker_init(struct record_maker *m, struct run *run, const struct prod
 			.len = args->key ? strlen(args->key) : 0},
 		.ignores_registry = args->registry.ignores_registry,
 		.ignore_partition = args->partitioner != NULL,
-		.survey.arena = &run->arena,
+		.survey = {.arena = &run->arena, .is_optional = args->is_dry_run},
 	};
 	json_reader_init(&m->json);
 	out_init(&m->repaired, SIZE_MAX / 2);
@@ -113,9 +115,11 @@ int record_maker_open_serde(struct record_maker *m, struct registry_args *args,
 			    struct err *err)
 {
 	for (enum serde_part part = SERDE_KEY; m->policy->follows_topic && part <= SERDE_VALUE;
-	     part++)
+	     part++) {
+		m->lacks_format[part] = m->needs_check[part] = survey_lacks_format(args, part);
 		m->follows_subject[part] =
 			survey_decides_format(&m->survey, args, env, props, part);
+	}
 	if (m->follows_subject[SERDE_KEY])
 		args->key_format = SERDE_REGISTRY;
 	if (m->follows_subject[SERDE_VALUE])
@@ -192,7 +196,7 @@ int record_maker_serializes(struct record_maker *m, struct str topic, enum serde
 		return serde_has(m->serde, part);
 	if (topic.len == 0)
 		return 0;
-	return survey_has_schema(&m->survey, m->serde, topic, part, err);
+	return survey_has_subject(&m->survey, m->serde, topic, part, err);
 }
 
 /* Whether the part is to be serialized: 1, 0, or an error. `literal` is its text in a line of JSON,
@@ -202,11 +206,7 @@ static int maker_choose(struct record_maker *m, struct str topic, enum serde_par
 {
 	const bool is_decoded = serde_origin_is_set(&m->json.origins[part]);
 
-	if (!data->data)
-		return 0;
 	if (m->follows_subject[part] && literal.data && literal.data[0] == '"' && !is_decoded)
-		return 0;
-	if (m->follows_subject[part] && part == SERDE_VALUE && m->is_binary)
 		return 0;
 
 	int rc = record_maker_serializes(m, topic, part, err);
@@ -217,6 +217,37 @@ static int maker_choose(struct record_maker *m, struct str topic, enum serde_par
 	if (rc > 0 && m->follows_subject[part] && literal.data)
 		*data = literal;
 	return rc;
+}
+
+/* Whether a part that is sent as it is has a schema id already, as in an undecoded export. */
+static bool maker_has_schema_id(const struct line_record *r, enum serde_part part)
+{
+	for (size_t i = 0; i < r->header_count; i++)
+		if (str_is(r->headers[i].key, record_id_header_key(part)))
+			return true;
+	return schema_has_frame(part == SERDE_KEY ? r->key : r->value);
+}
+
+/* Refuses a record that the topic's newest ones contradict. Bytes and nulls contradict nothing. */
+static int maker_check_formats(struct record_maker *m, const struct line_record *r,
+			       const bool is_text[2], const bool encodes[2], struct err *err)
+{
+	int rc = 0;
+
+	if (r->topic.len == 0)
+		return 0;
+	for (enum serde_part part = SERDE_KEY; rc == 0 && part <= SERDE_VALUE; part++) {
+		if (!m->needs_check[part])
+			continue;
+		if (is_text[part] && (encodes[part] || !maker_has_schema_id(r, part))) {
+			rc = survey_check_format(&m->survey, r->topic, part, encodes[part], err);
+			/* Only lines of JSON differ in their topics and forms. */
+			m->needs_check[part] = rc < 0 || m->format == INPUT_JSON;
+		} else if (m->format == INPUT_JSON) {
+			rc = survey_sample_formats(&m->survey, r->topic, err);
+		}
+	}
+	return rc < 0 && rc != E_INTERRUPTED ? record_maker_locate(m, rc, err) : rc;
 }
 
 /* The fixed headers, then the line's, except the schema id of a part that is serialized again. */
@@ -254,24 +285,27 @@ static int maker_explain(const struct record_maker *m, struct str topic, int rc,
 static int maker_serialize(struct record_maker *m, struct line_record *out, struct err *err)
 {
 	const struct str topic = str_is_null(out->topic) ? STR_LIT("") : out->topic;
-	const bool is_bytes[] = {out->key_is_bytes, out->value_is_bytes};
+	const bool is_file = m->is_binary && m->lacks_format[SERDE_VALUE];
+	const bool is_text[] = {out->key.data && !out->key_is_bytes,
+				out->value.data && !out->value_is_bytes && !is_file};
 	struct slice data[] = {out->key, out->value}, *parts[2] = {0};
 	bool encodes[2] = {0};
+	int rc = 0;
 
 	for (enum serde_part part = SERDE_KEY; part <= SERDE_VALUE; part++) {
-		int rc = is_bytes[part] ? 0
-					: maker_choose(m, topic, part, m->json.literals[part],
-						       &data[part], err);
-
+		rc = is_text[part] ? maker_choose(m, topic, part, m->json.literals[part],
+						  &data[part], err)
+				   : 0;
 		if (rc < 0)
 			return rc;
 		encodes[part] = rc > 0;
 		parts[part] = rc > 0 ? &data[part] : NULL;
 	}
 	maker_headers(m, out, encodes);
-
-	int rc = serde_encode_record(m->serde, topic, m->json.origins, parts, err);
-
+	rc = maker_check_formats(m, out, is_text, encodes, err);
+	if (rc < 0)
+		return rc;
+	rc = serde_encode_record(m->serde, topic, m->json.origins, parts, err);
 	/* Without a topic, a dry run does not know the subject. */
 	if (rc < 0 && !(rc == E_NOT_FOUND && topic.len == 0))
 		return maker_explain(m, topic, rc, err);
@@ -329,7 +363,9 @@ int record_maker_complete(struct record_maker *m, struct line_record *out, struc
 			       "line %lld: no \"topic\", and no --topic as the default",
 			       (long long)m->line_number);
 	m->stored_bytes = out->key.len + out->value.len;
-	if (m->serde || m->fixed_count > 0 || m->format == INPUT_JSON)
+	if (m->serde || m->fixed_count > 0 || m->format == INPUT_JSON ||
+	    (out->key.data && m->needs_check[SERDE_KEY]) ||
+	    (out->value.data && m->needs_check[SERDE_VALUE]))
 		return maker_serialize(m, out, err);
 	return 0;
 }

@@ -9,8 +9,9 @@
  * that of digits_record.h. A key, partition or timestamp of the line goes
  * before the fixed one; fixed headers stand before those of the line.
  *
- * A key or value without a format is serialized if its topic demands that (survey.h), unless it is
- * given as bytes: as digits, as a file, or in JSON as a string that was not decoded. */
+ * A key or value without a format is serialized if its topic has a subject (survey.h), unless it is
+ * given as bytes (digits or a file), or in JSON as a string that was not decoded. Except for bytes,
+ * the topic's newest records must not contradict the outcome. */
 #ifndef KAVKA_CMD_RECORD_MAKER_H
 #define KAVKA_CMD_RECORD_MAKER_H
 
@@ -57,6 +58,8 @@ struct record_maker {
 	bool ignores_registry;
 	struct serde *serde;     /* NULL: keys and values are sent as they come */
 	bool follows_subject[2]; /* by enum serde_part: the part has a format only for that */
+	bool lacks_format[2];    /* likewise: no option says how the part is written */
+	bool needs_check[2];     /* likewise: the topic's records may yet contradict it */
 	struct survey survey;
 	struct record_reader reader;
 	struct json_reader json;

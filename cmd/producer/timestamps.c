@@ -1,20 +1,16 @@
 #include "cmd/producer/timestamps.h"
 #include "cmd/producer/producing.h"
 
-#include "client/admin/admin_configs.h"
 #include "output/print.h"
 #include "transfer/conflict.h"
 #include "transfer/retention_check.h"
 
-/* The longest that a warning may delay the exit. */
-#define DESCRIBE_TIMEOUT_MS 10000
-
 struct stamped_topic {
 	struct map_node node;
 	struct str name;
-	int64_t oldest_timestamp;
 	struct retention_check expiry;
-	struct call call;
+	bool is_configured;
+	bool has_retained; /* a record was within the retention */
 };
 
 static void timestamps_warn(struct producing *p, const char *text)
@@ -25,35 +21,6 @@ static void timestamps_warn(struct producing *p, const char *text)
 	prompt_show(p->prompt);
 }
 
-static void timestamps_check_expiry(struct producing *p, struct stamped_topic *t)
-{
-	struct err warning;
-
-	if (retention_check_warns(&t->expiry, t->name, t->oldest_timestamp, &warning))
-		timestamps_warn(p, warning.text);
-}
-
-static void timestamps_describe_done(struct call *call)
-{
-	struct stamped_topic *t = CONTAINER_OF(call, struct stamped_topic, call);
-	const struct describe_configs_response *response = call->response;
-	const struct topic_configs no_source = {0};
-	struct topic_configs configs = {.topic = t->name};
-	struct producing *p = call->owner;
-	struct conflict conflict;
-
-	p->timestamps.pending_count--;
-	if (call->rc == 0 && response->results_count == 1)
-		topic_configs_take(&configs, &response->results[0], &call->arena);
-	conflict = conflict_find(&no_source, &configs, &call->arena);
-	if (conflict.kind != CONFLICT_NONE)
-		timestamps_warn(p, conflict.text);
-	retention_check_configure(&t->expiry, &configs);
-	timestamps_check_expiry(p, t);
-	call_fini(call);
-}
-
-/* Finds the topic, or adds it and requests its configs. */
 static struct stamped_topic *timestamps_topic(struct producing *p, struct str name)
 {
 	struct map_node *node = map_get(&p->timestamps.topics, name.data, name.len);
@@ -61,57 +28,62 @@ static struct stamped_topic *timestamps_topic(struct producing *p, struct str na
 	if (node)
 		return CONTAINER_OF(node, struct stamped_topic, node);
 
-	struct arena *arena = &p->run->arena;
-	struct stamped_topic *t = arena_zalloc(arena, sizeof(*t));
-	const struct config_query query = {
-		.type = CONFIG_RESOURCE_TOPIC, .names = &t->name, .count = 1};
+	struct stamped_topic *t = arena_zalloc(&p->run->arena, sizeof(*t));
 
-	t->name = str_dup(arena, name);
-	t->oldest_timestamp = INT64_MAX;
-	t->call = (struct call){
-		.target = TO_ANY,
-		.api_key = API_DESCRIBE_CONFIGS,
-		.request = admin_configs_request(arena, &query),
-		.timeout_ms = DESCRIBE_TIMEOUT_MS,
-		.attempt_ms = DESCRIBE_TIMEOUT_MS,
-		.no_retry = true,
-		.is_probe = true,
-		.done = timestamps_describe_done,
-		.owner = p,
-	};
+	t->name = str_dup(&p->run->arena, name);
 	map_put(&p->timestamps.topics, &t->node, t->name.data, t->name.len);
-	p->timestamps.pending_count++;
-	client_request(p->connection.client, &t->call);
 	return t;
 }
 
-void timestamps_check(struct producing *p, struct str topic, int64_t timestamp)
+static int timestamps_configure(struct producing *p, struct stamped_topic *t, struct err *err)
+{
+	const struct topic_configs no_source = {0}, *configs;
+	int rc = survey_configs(&p->maker.survey, t->name, &configs, err);
+
+	if (rc < 0)
+		return rc;
+
+	const struct conflict conflict = conflict_find(&no_source, configs, &p->run->arena);
+
+	if (conflict.kind != CONFLICT_NONE)
+		timestamps_warn(p, conflict.text);
+	retention_check_configure(&t->expiry, configs);
+	t->is_configured = true;
+	return 0;
+}
+
+int timestamps_check(struct producing *p, struct str topic, int64_t timestamp, struct err *err)
 {
 	struct stamped_topic *t = p->timestamps.last;
+	struct err warning;
 
+	if (topic.len == 0)
+		return 0; /* a dry run needs none */
 	if (!t || !str_eq(t->name, topic))
 		t = p->timestamps.last = timestamps_topic(p, topic);
-	if (timestamp < t->oldest_timestamp) {
-		t->oldest_timestamp = timestamp;
-		timestamps_check_expiry(p, t);
-	}
+
+	int rc = timestamp >= 0 && !t->is_configured ? timestamps_configure(p, t, err) : 0;
+
+	if (!retention_check_expires(&t->expiry, timestamp))
+		t->has_retained = true;
+	else if (retention_check_warns(&t->expiry, t->name, timestamp, &warning))
+		timestamps_warn(p, warning.text);
+	return rc;
 }
 
-static bool timestamps_are_checked(void *ctx)
-{
-	const struct producing *p = ctx;
-
-	return p->timestamps.pending_count == 0 || p->signals.caught ||
-	       producer_stats(p->producer)->acked_count == 0;
-}
-
-void timestamps_fini(struct producing *p)
+bool timestamps_end(struct producing *p, bool is_delivered)
 {
 	struct stamped_topic *t;
+	bool has_expired = false;
 
-	if (!timestamps_are_checked(p))
-		(void)!client_wait(p->connection.client, timestamps_are_checked, p, -1);
-	MAP_FOREACH (&p->timestamps.topics, t, struct stamped_topic, node)
-		client_cancel(&t->call);
+	MAP_FOREACH (&p->timestamps.topics, t, struct stamped_topic, node) {
+		if (!is_delivered || t->has_retained)
+			continue;
+		has_expired = true;
+		print_error("%s: all records for %.*s are past its retention; raise retention.ms "
+			    "to keep such records, or send them without their timestamps\n",
+			    p->run->name, STR(t->name));
+	}
 	map_fini(&p->timestamps.topics);
+	return has_expired;
 }

@@ -1,11 +1,12 @@
-/* Warns, once for each topic, if it would expire the records or overwrite their timestamps.
+/* Detects a topic that would expire the records on arrival, or overwrite their timestamps.
  *
- * A topic's configs are requested with its first record that has an explicit timestamp, and no
- * record waits for the response. If the request fails or is denied, there is no warning. */
+ * A topic's configs are read with its first record that has an explicit timestamp. If they are
+ * hidden, nothing is detected. */
 #ifndef KAVKA_CMD_PRODUCER_TIMESTAMPS_H
 #define KAVKA_CMD_PRODUCER_TIMESTAMPS_H
 
 #include "base/buf.h"
+#include "base/err.h"
 #include "base/map.h"
 
 struct producing;
@@ -14,12 +15,14 @@ struct producing;
 struct timestamps {
 	struct map topics; /* of struct stamped_topic, by name */
 	struct stamped_topic *last;
-	size_t pending_count; /* requests */
 };
 
-/* For a record that the producer has accepted, so that an auto-created topic exists already. */
-void timestamps_check(struct producing *p, struct str topic, int64_t timestamp);
-/* Waits for the pending responses, unless a signal has ended the run or nothing was written. */
-void timestamps_fini(struct producing *p);
+/* For each record that the producer has accepted, so that an auto-created topic exists already.
+ * `timestamp` is -1 for the current time. Warns once for each topic. Errors as in survey.h. */
+MUST_USE int timestamps_check(struct producing *p, struct str topic, int64_t timestamp,
+			      struct err *err);
+/* Frees all. With `is_delivered`, first reports each topic that got only expired records, and
+ * returns whether there was one. */
+bool timestamps_end(struct producing *p, bool is_delivered);
 
 #endif

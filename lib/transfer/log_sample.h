@@ -5,7 +5,6 @@
 
 #include "client/consumer/consumer.h"
 
-struct partitioner_tally;
 struct record;
 
 struct log_sample {
@@ -18,7 +17,8 @@ struct log_sample {
 	void (*visit)(void *ctx, struct str topic, int32_t partition, const struct record *r);
 	void *ctx;
 
-	bool is_complete; /* afterwards: every wanted record was read */
+	bool is_complete;   /* afterwards: every wanted record was read */
+	bool omits_records; /* afterwards: the partitions may have more than those */
 
 	/* private */
 	struct position *parts;
@@ -29,10 +29,5 @@ struct log_sample {
 void log_sample_add(struct log_sample *s, struct str topic, int32_t partition);
 /* Waits. 0 or E_INTERRUPTED. */
 MUST_USE int log_sample_read(struct log_sample *sample, struct err *err);
-
-/* Reads the newest records of a topic, and adds their keys to `tally`, once for each partition that
- * has them. `sample` gives the client and, optionally, a visitor. Waits. 0 or E_INTERRUPTED. */
-MUST_USE int log_sample_keys(struct log_sample sample, struct str topic, int32_t partition_count,
-			     struct partitioner_tally *tally, struct err *err);
 
 #endif

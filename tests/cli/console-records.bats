@@ -52,14 +52,21 @@ session()
 	session 5 latin-1 LOCPATH="$PWD" LANG=latin1 ASAN_OPTIONS="${ASAN_OPTIONS-}:detect_leaks=0"
 }
 
-@test "console: plain records or an unavailable registry cause a warning" {
+@test "console: plain records contradict a subject" {
 	schemas
 	"$KAVKA_BIN" registry register "$T-value" a.avsc
 	put "$T" <<<plain
-	console
-	enter two "plain text*$T-value has a schema*0@1 two" "$P>"
-	enter "\\format --registry http://127.0.0.1:$("$support_dir/free-ports" 1)" 'cannot tell'
-	enter three '0@2 three'
+	console --tail 0
+	enter '{"s":"a"}' 'newest values are plain' '> {"s":"a"}'
+	pastes $'\\format --value-format string\ntwo\n'
+	sees_like '*0@1 two* (string)>'
+}
+
+@test "console: a topic of plain records takes text while the registry is down" {
+	put "$T" <<<plain
+	console --registry "http://127.0.0.1:$("$support_dir/free-ports" 1)"
+	sees_like '*0@0 plain*'
+	enter two '0@1 two'
 }
 
 @test "console: an empty topic gets no plain text while the registry is down" {
@@ -78,6 +85,15 @@ session()
 	enter tea 'have a schema' '> tea'
 	pastes $'\\format --value-format string\ntea\n'
 	sees_like '*0@1 tea* (string)>'
+}
+
+@test "console: a key goes where a compacted topic keeps it" {
+	k topics create "$T-b" --partitions 6 --config cleanup.policy=compact --wait
+	k producer "$T-b" --key user1 --value x --partition 4
+	launch "$T-b" --tail 0 --key user1
+	sees_like "*$P-b*>"
+	enter y 'sent to partition 4'
+	enter '\tombstone' 'sent to partition 4 at offset 2'
 }
 
 @test "console: a schema is registered only for its own topic" {

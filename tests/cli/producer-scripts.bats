@@ -141,7 +141,7 @@ refuses()
 }
 
 @test "producer: reports options without effect" {
-	run -0 produce --quiet --value 1 --timestamp 2001-01-01
+	run -7 produce --quiet --value 1 --timestamp 2001-01-01
 	out_has retention.ms
 	run -0 produce <<<$'[1]\r\nb\r'
 	out ''

@@ -42,6 +42,15 @@ with_keys()
 
 split_key_count() { got "$T" -f '%k %p\n' | sort -u | cut -d' ' -f1 | uniq -d | wc -l; }
 
+tombstone_count() { got "$T" -f '%S\n' | grep -c -- -1; }
+
+# The keys whose last record in some partition has a value.
+live_key_count()
+{
+	got "$T" -f '%p %k %S\n' | awk '{ size[$1, $2] = $3 }
+		END { for (key in size) count += size[key] >= 0; print count + 0 }'
+}
+
 @test "producer: every form of text is serialized with the topic's subject" {
 	with_subject value r.avsc
 	produce <<<'{"n":1}'
@@ -79,12 +88,44 @@ split_key_count() { got "$T" -f '%k %p\n' | sort -u | cut -d' ' -f1 | uniq -d | 
 	[ "$(got "$T" -o 1 | xargs)" = "a a a a a a a" ]
 }
 
-@test "producer: a topic of plain records stays plain despite a subject" {
+@test "producer: a subject is refused among plain records only, and a stray one changes nothing" {
 	put "$T" <<<a
 	with_subject value r.avsc
-	run -0 produce <<<'{"n":1}'
-	out ''
-	[ "$(got "$T")" = $'a\n{"n":1}' ]
+	run -1 produce <<<'{"n":1}'
+	out_has "--value-format registry; for plain text, --value-format string"
+	run -1 produce --dry-run <<<'{"n":1}'
+	produce --value-format registry <<<'{"n":1}'
+	produce --value-format string <<<b
+	produce <<<'{"n":2}'
+	run -1 produce <<<'{"unknown":3}'
+	[ "$(got "$T" -f '%S ')" = "1 6 1 6 " ]
+}
+
+@test "producer: text is refused among serialized records, without a subject or a registry" {
+	with_subject value r.avsc
+	produce <<<'{"n":1}'
+	kav_b copy "$T" "$T-copy"
+	run -1 kav_b producer "$T-copy" --input csv <<<$'n\n2'
+	out_has "the newest values of $T-copy have a schema"
+	kav_b producer "$T-copy" --value-format registry --value-subject "$T-value" <<<'{"n":2}'
+	run -1 kav_b producer "$T-copy" --input json <<<'{"value":"text"}'
+	unset KAVKA_REGISTRY_URL
+	run -1 produce <<<'{"n":2}'
+	# Neither an undecoded export nor a tombstone is text.
+	consume --json >export
+	produce --input json <export
+	produce --tombstone --key k
+	produce --no-registry <<<a
+	produce <<<b
+	[ "$(got "$T" -f '%S ')" = "6 6 -1 1 1 " ]
+}
+
+@test "producer: a replay is not judged by its own first records" {
+	kav_b topics create "$T" --partitions 1 --wait
+	produce --input json --sync <<-'END'
+		{"value":"000000000102","valueEncoding":"hex"}
+		{"value":"text"}
+	END
 }
 
 @test "producer: a registry that fails stops the run, unless none is needed" {
@@ -128,22 +169,42 @@ split_key_count() { got "$T" -f '%k %p\n' | sort -u | cut -d' ' -f1 | uniq -d | 
 	[ "$(split_key_count)" = 50 ]
 }
 
-@test "producer: tombstones are refused where two partitioners have placed keys" {
+@test "producer: a tombstone reaches both partitions where two partitioners have placed a key" {
 	with_keys compact
 	seq -f 'user%g:y' 60 | produce -K: --partitioner java
 	[ "$(split_key_count)" = 50 ]
-	run -1 produce --tombstone --key user1
-	out_has --partitioner
-	run -1 produce --tombstone --key user1 --dry-run
-	produce --key user1 --value z
-	produce --tombstone --key user1 --partitioner librdkafka
-	[ "$(got "$T" -f '%S\n' | grep -c -- -1)" = 1 ]
+	seq -f 'user%g' 60 | produce --tombstone
+	[ "$(live_key_count)" = 0 ]
+	[ "$(tombstone_count)" = 110 ]
+}
+
+@test "producer: an update and offsets --key follow a key that no hash explains" {
+	kav_b topics create "$T" --partitions 6 --config cleanup.policy=compact --wait
+	seq -f 'user%g:x' 7 | produce -K: --partition 4
+	seq -f 'user%g:y' 7 | produce -K:
+	[ "$(got "$T" -f '%p\n' | sort -u)" = 4 ]
+	for key in user1 user2 new; do
+		partition=$(kav_b offsets "$T" --key "$key" --json | jq .partition)
+		[ "$(produce --key "$key" --value z --json | jq .partition)" = "$partition" ]
+	done
+}
+
+@test "producer: tombstones reach keys beyond the sample after partitions were added" {
+	kav_b topics create "$T" --partitions 2 --config cleanup.policy=compact --wait
+	seq -f 'user%g:x' 300 | produce -K:
+	produce --tombstone --key user300
+	[ "$(tombstone_count)" = 1 ]
+	kav_b topics alter "$T" --partitions 3 --wait
+	# The second run samples only the tombstones of the first.
+	seq -f 'user%g' 101 300 | produce --tombstone
+	seq -f 'user%g' 100 | produce --tombstone --transactional-id "$T"
+	[ "$(live_key_count)" = 0 ]
 }
 
 @test "producer: a dry run needs no broker to print tombstones" {
 	run -0 --separate-stderr kav producer "$T" -b 127.0.0.1:1 --tombstone --key k --dry-run
 	out $'k\tnull'
-	err_has "the partitioner of $T was not checked"
+	err_has "topic $T was not checked"
 }
 
 @test "producer: a writer without other rights sends no request that is denied" {

@@ -293,6 +293,7 @@ whole()
 
 @test "producer: lines of JSON are records as the consumer prints them" {
 	improvement
+	create --config retention.ms=-1
 	own --input json <<-'JSON'
 	{"topic":"other","partition":0,"offset":7,"timestamp":1700000000001,"timestampType":"CreateTime","headers":[{"key":"h","value":"v"},{"key":"n","value":null}],"key":"k","value":"a\tb\u00e9\ud83d\ude00"}
 	{"key":"/wA=","keyEncoding":"base64","value":"00 fF","valueEncoding":"hex","timestamp":"2023-11-14T22:13:20.002Z"}
@@ -329,6 +330,7 @@ kavka producer: nothing from line 2 on was sent'
 
 @test "producer: lines of hex and of base64" {
 	improvement
+	create --config retention.ms=-1
 	printf '6B\t00 ff\t68:76,6e:-\t1700000000001\n-\t-\n\t\t\t1700000000003\nc3\n' | own --input hex
 	printf 'aw==\t/w==\taA==:dg==\t1700000000005\n' | own --input base64
 	whole | sed '2s/|17[0-9]*|/|now|/; 4s/|17[0-9]*|/|now|/' >all
@@ -338,7 +340,7 @@ kavka producer: nothing from line 2 on was sent'
 
 @test "producer: keys, headers, partition and time for all records" {
 	improvement
-	create --partitions 3
+	create --partitions 3 --config retention.ms=-1
 	own --key k --header h=v --header 'g:w=x' --partition 2 --timestamp 2023-11-14T22:13:20Z <<<$'a\nb'
 	own -K '\t' -k none -p 1 -T 0000000000005 <<<$'key\tvalue'
 	run -0 got "$T" -f '%p|%k|%h|%T|%s\n'

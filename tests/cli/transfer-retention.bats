@@ -15,12 +15,13 @@ setup_file()
 	other_start log.retention.check.interval.ms=86400000 log.initial.task.delay.ms=86400000
 }
 
-# aged TOPIC DAYS...: a record for each age, which is also its value.
+# aged TOPIC DAYS...: a record for each age, which is also its value. The producer exits with 7 if
+# all have expired.
 aged()
 {
 	a topics create "$1" -p 1 --wait --if-not-exists --config retention.ms=$WEEK_MS
 	printf '%s\n' "${@:2}" | jq -c "{value: tostring, timestamp: (($EPOCHSECONDS - . * 86400) * 1000)}" |
-		a producer "$1" --input json
+		a producer "$1" --input json || [ $? -eq 7 ]
 }
 
 save() { a backup saved --topic "$T.*"; }
@@ -181,7 +182,7 @@ limit()
 	add a "$T" 1 1 --partition 0
 	save
 	b restore saved
-	echo '{"value":"30","partition":1,"timestamp":1700000000000}' | a producer "$T" --input json
+	run -7 a producer "$T" --value 30 --partition 1 --timestamp -30d
 	save
 	b restore saved
 	has b "$T" "1 30"

@@ -65,8 +65,3 @@ void part_format_observe(struct part_format parts[2], const struct record *recor
 			parts[part].has_plain = true;
 	}
 }
-
-const char *part_format_learned(const struct part_format *p)
-{
-	return p->has_plain && !p->has_schema ? NULL : p->of_subject;
-}

@@ -1,11 +1,5 @@
-/* The format of a key or value that is given as text without a format option:
- *
- *	a subject exists, but only plain data was read	plain text
- *	a subject exists				its latest schema
- *	data with a schema id was read			none fits
- *	otherwise					plain text
- *
- * The producer reads a topic only if it has a subject, and so never meets the third case. */
+/* What is known about the format of a topic's keys or values: its subject, which decides how text
+ * is written, and its records, which can only contradict that (survey.h). */
 #ifndef KAVKA_CMD_CLI_RECORDS_PART_FORMAT_H
 #define KAVKA_CMD_CLI_RECORDS_PART_FORMAT_H
 
@@ -15,7 +9,6 @@
 struct part_format {
 	const char *of_subject;     /* NULL: there is no subject, or the registry did not respond */
 	bool has_schema, has_plain; /* among the records that were read */
-	bool has_warned;            /* of plain text despite a subject */
 };
 
 /* Sets p->of_subject, unless the registry fails. Without a registry there is no subject. */
@@ -24,7 +17,5 @@ MUST_USE int part_format_look_up(struct part_format *p, struct registry_args arg
 				 enum serde_part part, struct err *err);
 /* Notes what a record of the topic has. `parts` is indexed by enum serde_part. */
 void part_format_observe(struct part_format parts[2], const struct record *record);
-/* The format by the rule; NULL: plain text, or none. */
-const char *part_format_learned(const struct part_format *p);
 
 #endif

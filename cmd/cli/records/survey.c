@@ -2,34 +2,39 @@
 #include "cmd/cli/records/part_format.h"
 
 #include "base/affix.h"
-#include "base/clock.h"
+#include "base/warning.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_configs.h"
 #include "client/denials.h"
+#include "client/metadata_reuse.h"
 #include "schema/config.h"
 #include "transfer/log_sample.h"
-#include "transfer/retention_check.h"
+#include "transfer/targets.h"
 #include "wire/acl.h"
-#include "wire/errors.h"
 
 #define DESCRIBE_TIMEOUT_MS 10000
+/* Nearly every run takes this sample, so it is small. */
+#define FORMAT_PARTS_MAX 3
+#define FORMAT_RECORD_COUNT 20
 
 struct surveyed_topic {
 	struct map_node node;
 	struct str name;
 	bool is_described, is_sampled, is_placed, are_configs_read;
-	bool is_missing;
 	int32_t partition_count; /* 0: the topic does not exist, or cannot be read */
 	bool may_describe_configs;
 	struct topic_configs configs; /* empty: not known */
 	struct part_format parts[2];
 	bool is_looked_up[2];
-	struct partitioner_tally tally;
-	struct key_placement placement;
+	struct key_placement placement; /* zeroed: none */
 };
 
 void survey_fini(struct survey *s)
 {
+	struct surveyed_topic *t;
+
+	MAP_FOREACH (&s->topics, t, struct surveyed_topic, node)
+		key_placement_fini(&t->placement);
 	map_fini(&s->topics);
 }
 
@@ -58,21 +63,46 @@ static bool operations_allow(int32_t operations, enum acl_operation operation)
 	return !((uint32_t)operations >> ACL_DESCRIBE & 1) || (uint32_t)operations >> operation & 1;
 }
 
-/* 0 or E_INTERRUPTED. An error of the topic is left for the producer to report. */
+/* The client's config if it is a producer's, else NULL. */
+static const struct client_config *survey_producer_config(const struct survey *s)
+{
+	const struct client_config *config = client_config_of(s->client);
+
+	return client_config_role(config) == CLIENT_PRODUCER ? config : nullptr;
+}
+
+static int survey_report_outage(struct survey *s, const struct surveyed_topic *t,
+				const struct call *call, struct err *err)
+{
+	if (!s->is_optional) {
+		*err = call->err;
+		if (call->rc != E_TIMEOUT)
+			return call->rc;
+		return err_add(err, E_TIMEOUT, "topic %.*s not present in metadata", STR(t->name));
+	}
+	s->is_abandoned = true;
+	warning(WARN_UNCHECKED, "topic %.*s was not checked: %s", STR(t->name),
+		err_message(&call->err));
+	return 0;
+}
+
+/* An error of the topic is left for the producer to report. */
 static int survey_describe(struct survey *s, struct surveyed_topic *t, struct err *err)
 {
-	if (t->is_described || s->outage.code)
+	if (t->is_described || s->is_abandoned)
 		return 0;
 
 	struct arena arena;
 
 	arena_init(&arena);
 
+	const struct client_config *config = survey_producer_config(s);
 	struct metadata_request *request = admin_metadata_request(&arena, &t->name, 1);
 	struct call call = {.target = TO_ANY,
 			    .api_key = API_METADATA,
 			    .version_min = 4, /* AllowAutoTopicCreation */
 			    .request = request,
+			    .timeout_ms = config ? client_config_int(config, CC_MAX_BLOCK_MS) : 0,
 			    .is_probe = true};
 
 	request->include_topic_authorized_operations = true;
@@ -86,11 +116,12 @@ static int survey_describe(struct survey *s, struct surveyed_topic *t, struct er
 		if (operations_allow(operations, ACL_READ))
 			t->partition_count = response->topics[0].partitions_count;
 		t->may_describe_configs = operations_allow(operations, ACL_DESCRIBE_CONFIGS);
-		t->is_missing = response->topics[0].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+		if (response->topics[0].error_code == KERR_NONE)
+			client_reuse_metadata(s->client, response);
 	}
 	if (rc == 0 && (call.rc == E_UNREACHABLE || call.rc == E_AUTH || call.rc == E_TIMEOUT))
-		s->outage = call.err;
-	t->is_described = rc == 0 && !s->outage.code;
+		rc = survey_report_outage(s, t, &call, err);
+	t->is_described = rc == 0;
 	call_fini(&call);
 	arena_fini(&arena);
 	return rc;
@@ -102,15 +133,24 @@ static void survey_visit(void *ctx, struct str topic UNUSED, int32_t partition U
 	part_format_observe(ctx, r);
 }
 
-static int survey_sample(struct survey *s, struct surveyed_topic *t, struct err *err)
+int survey_sample_formats(struct survey *s, struct str topic, struct err *err)
 {
-	const struct log_sample sample = {
-		.client = s->client, .visit = survey_visit, .ctx = t->parts};
+	struct surveyed_topic *t = survey_topic(s, topic);
 	int rc = survey_describe(s, t, err);
 
 	if (rc < 0 || t->is_sampled)
 		return rc;
-	rc = log_sample_keys(sample, t->name, t->partition_count, &t->tally, err);
+
+	struct log_sample sample = {.client = s->client,
+				    .parts_max = FORMAT_PARTS_MAX,
+				    .record_count = FORMAT_RECORD_COUNT,
+				    .skips_oldest = true,
+				    .visit = survey_visit,
+				    .ctx = t->parts};
+
+	for (int32_t i = 0; i < t->partition_count; i++)
+		log_sample_add(&sample, t->name, i);
+	rc = log_sample_read(&sample, err);
 	t->is_sampled = rc == 0;
 	return rc;
 }
@@ -137,6 +177,7 @@ static int survey_read_configs(struct survey *s, struct surveyed_topic *t, struc
 	denials_end_probe();
 	if (rc == E_INTERRUPTED)
 		return rc;
+	t->configs.topic = t->name;
 	if (rc == 0)
 		topic_configs_take(&t->configs, result, s->arena);
 	t->are_configs_read = true;
@@ -156,20 +197,25 @@ static int survey_may_be_compacted(struct survey *s, struct surveyed_topic *t, s
 
 /* ---- The questions ------------------------------------------------------------------------ */
 
-bool survey_decides_format(const struct survey *s, const struct registry_args *args,
-			   const struct registry_env *env, const struct props *props,
-			   enum serde_part part)
+bool survey_lacks_format(const struct registry_args *args, enum serde_part part)
 {
-	/* Another strategy does not name subjects after topics. */
-	if (args->ignores_registry ||
-	    (args->strategy && !text_starts_with_nocase(args->strategy, "TopicName")) ||
-	    !config_names_registry(args, env, props, s->arena))
+	if (args->ignores_registry)
 		return false;
 	if (part == SERDE_KEY)
 		return !args->key_format && !args->key_schema && !args->key_schema_id &&
 		       !args->key_subject;
 	return !args->value_format && !args->value_schema && !args->value_schema_id &&
 	       !args->value_subject;
+}
+
+bool survey_decides_format(const struct survey *s, const struct registry_args *args,
+			   const struct registry_env *env, const struct props *props,
+			   enum serde_part part)
+{
+	/* Another strategy does not name subjects after topics. */
+	if (args->strategy && !text_starts_with_nocase(args->strategy, "TopicName"))
+		return false;
+	return survey_lacks_format(args, part) && config_names_registry(args, env, props, s->arena);
 }
 
 int survey_advise_text(enum serde_part part, int rc, struct err *err)
@@ -183,67 +229,81 @@ int survey_advise_text(enum serde_part part, int rc, struct err *err)
 		       err_message(&why), part == SERDE_KEY ? "key" : "value");
 }
 
-int survey_has_schema(struct survey *s, struct serde *serde, struct str topic, enum serde_part part,
-		      struct err *err)
+int survey_has_subject(struct survey *s, struct serde *serde, struct str topic,
+		       enum serde_part part, struct err *err)
 {
 	struct surveyed_topic *t = survey_topic(s, topic);
 
 	if (!t->is_looked_up[part]) {
 		int rc = serde_find_subject(serde, part, topic, err);
 
-		if (rc > 0) {
-			t->parts[part].of_subject = SERDE_REGISTRY;
-			rc = survey_sample(s, t, err);
-		}
 		if (rc < 0)
 			return survey_advise_text(part, rc, err);
+		t->parts[part].of_subject = rc > 0 ? SERDE_REGISTRY : nullptr;
 		t->is_looked_up[part] = true;
 	}
-	return part_format_learned(&t->parts[part]) != NULL;
+	return t->parts[part].of_subject != nullptr;
 }
 
-int survey_placement(struct survey *s, struct str topic, struct key_placement *out, struct err *err)
+int survey_check_format(struct survey *s, struct str topic, enum serde_part part,
+			bool is_serialized, struct err *err)
+{
+	const struct part_format *seen = &survey_topic(s, topic)->parts[part];
+	const char *word = part == SERDE_KEY ? "key" : "value";
+	int rc = survey_sample_formats(s, topic, err);
+
+	if (rc < 0 || seen->has_schema == seen->has_plain || seen->has_schema == is_serialized)
+		return rc;
+	if (is_serialized)
+		return err_set(err, E_INVALID,
+			       "%.*s has a subject, but its newest %ss are plain; to serialize, "
+			       "use --%s-format registry; for plain text, --%s-format string",
+			       STR(topic), word, word, word);
+	return err_set(err, E_INVALID,
+		       "the newest %ss of %.*s have a schema; to serialize, use --%s-format "
+		       "registry, if necessary with --registry URL and --%s-subject NAME; for "
+		       "plain text, --%s-format string",
+		       word, STR(topic), word, word, word);
+}
+
+static bool survey_has_partitioner(const struct survey *s)
+{
+	const struct client_config *config = survey_producer_config(s);
+
+	return config && (client_config_is_set(config, CC_PARTITIONER_CLASS) ||
+			  client_config_bool(config, CC_PARTITIONER_IGNORE_KEYS));
+}
+
+int survey_placement(struct survey *s, struct str topic, const struct key_placement **out,
+		     struct err *err)
 {
 	struct surveyed_topic *t = survey_topic(s, topic);
 
 	if (!t->is_placed) {
 		int rc = survey_describe(s, t, err);
 
-		if (rc == 0 && !t->is_described) {
-			*err = s->outage;
-			return err->code;
-		}
-		if (rc == 0 && t->partition_count > 1)
+		if (rc == 0 && t->partition_count > 1 && !survey_has_partitioner(s))
 			rc = survey_may_be_compacted(s, t, err);
-		if (rc > 0 && survey_sample(s, t, err) < 0)
-			return E_INTERRUPTED;
+		if (rc > 0) {
+			/* An interrupted sample may have left keys. */
+			key_placement_fini(&t->placement);
+			key_placement_init(&t->placement, t->partition_count);
+			rc = key_placement_sample(&t->placement, s->client, t->name, err);
+		}
 		if (rc < 0)
 			return rc;
-		if (rc > 0) {
-			t->placement.partitioner =
-				partitioner_tally_infer(&t->tally, KEY_PARTITIONER_JAVA);
-			t->placement.is_mixed = partitioner_tally_is_mixed(&t->tally);
-		}
 		t->is_placed = true;
 	}
-	*out = t->placement;
+	*out = t->placement.partition_count > 0 ? &t->placement : nullptr;
 	return 0;
 }
 
-int survey_would_expire(struct survey *s, struct str topic, int64_t timestamp, struct err *err)
+int survey_configs(struct survey *s, struct str topic, const struct topic_configs **out,
+		   struct err *err)
 {
 	struct surveyed_topic *t = survey_topic(s, topic);
-	struct retention_check check = {0};
 	int rc = survey_describe(s, t, err);
 
-	if (rc < 0)
-		return rc;
-	/* Brokers create topics with a week's retention by default. */
-	if (t->is_missing)
-		return timestamp < clock_wall_ms();
-	rc = survey_read_configs(s, t, err);
-	if (rc < 0)
-		return rc;
-	retention_check_configure(&check, &t->configs);
-	return retention_check_expires(&check, timestamp);
+	*out = &t->configs;
+	return rc < 0 ? rc : survey_read_configs(s, t, err);
 }

@@ -25,20 +25,4 @@ int32_t key_partition(enum key_partitioner partitioner, struct str key, int32_t 
 const char *key_partitioner_name(enum key_partitioner partitioner);
 enum key_partitioner key_partitioner_find(struct str word);
 
-/* Evidence of the partitioner that has placed some keys. It begins zeroed. */
-struct partitioner_tally {
-	int64_t key_count;
-	/* Keys in the partition that this partitioner chooses, and that no other one does. For
-	 * none, `only_counts` has the keys that no partitioner explains. */
-	int64_t match_counts[KEY_PARTITIONER_SARAMA + 1], only_counts[KEY_PARTITIONER_SARAMA + 1];
-};
-
-void partitioner_tally_add(struct partitioner_tally *tally, struct str key, int32_t partition,
-			   int32_t partition_count);
-/* The partitioner that explains nearly all keys, and more of them than `rival`; else none. */
-enum key_partitioner partitioner_tally_infer(const struct partitioner_tally *tally,
-					     enum key_partitioner rival);
-/* Whether two partitioners each explain too many keys for chance. */
-bool partitioner_tally_is_mixed(const struct partitioner_tally *tally);
-
 #endif

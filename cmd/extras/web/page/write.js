@@ -106,7 +106,11 @@ export function writeRecord(topic) {
 		/* The broker would create it again. */
 		if (!findTopic(topic)) throw new Error("The topic no longer exists.");
 		for (const part of PARTS) {
-			if (encoding !== "schema" || record[part] === undefined) continue;
+			if (record[part] === undefined) continue;
+			if (encoding !== "schema") {
+				options[`${part}-format`] = "string";
+				continue;
+			}
 			if (failures[part])
 				throw new Error(`The ${part}'s schema is not available: ${failures[part].message}`);
 			if (!schemas[part]) continue;

@@ -1,5 +1,4 @@
 /* Records of one key must go where Java's producer puts them. */
-#include "client/producer/key_partition.h"
 #include "client/producer/producer.h"
 
 #include <setjmp.h>
@@ -45,61 +44,11 @@ static void bytes_above_127_are_unsigned(void **state)
 	assert_in_range(murmur2_partition(key, sizeof(key), 3), 0, 2);
 }
 
-/* Keys first to last - 1; without a partitioner, they are placed in turn. */
-static void tally_keys(struct partitioner_tally *tally, enum key_partitioner partitioner, int first,
-		       int last, int32_t count_then, int32_t count_now)
-{
-	for (int i = first; i < last; i++) {
-		char key[20];
-
-		snprintf(key, sizeof(key), "user%d", i);
-		partitioner_tally_add(tally, str_of(key),
-				      partitioner
-					      ? key_partition(partitioner, str_of(key), count_then)
-					      : i % count_then,
-				      count_now);
-	}
-}
-
-static void keys_prove_their_partitioners(void **state)
-{
-	(void)state;
-	for (int32_t count = 2; count <= 12; count++) {
-		struct partitioner_tally tally = {0};
-
-		tally_keys(&tally, KEY_PARTITIONER_LIBRDKAFKA, 0, 7, count, count);
-		assert_int_equal(partitioner_tally_infer(&tally, KEY_PARTITIONER_JAVA), 0);
-		tally_keys(&tally, KEY_PARTITIONER_LIBRDKAFKA, 7, 100, count, count);
-		assert_int_equal(partitioner_tally_infer(&tally, KEY_PARTITIONER_JAVA),
-				 KEY_PARTITIONER_LIBRDKAFKA);
-		assert_false(partitioner_tally_is_mixed(&tally));
-		tally_keys(&tally, KEY_PARTITIONER_JAVA, 100, 200, count, count);
-		assert_true(partitioner_tally_is_mixed(&tally));
-	}
-}
-
-static void chance_proves_nothing(void **state)
-{
-	(void)state;
-	for (int32_t count = 2; count <= 12; count++) {
-		struct partitioner_tally in_turn = {0}, grown = {0};
-
-		tally_keys(&in_turn, KEY_PARTITIONER_NONE, 0, 300, count, count);
-		assert_int_equal(partitioner_tally_infer(&in_turn, KEY_PARTITIONER_JAVA), 0);
-		assert_false(partitioner_tally_is_mixed(&in_turn));
-		tally_keys(&grown, KEY_PARTITIONER_JAVA, 0, 300, count, count + 1);
-		assert_int_equal(partitioner_tally_infer(&grown, KEY_PARTITIONER_JAVA), 0);
-		assert_false(partitioner_tally_is_mixed(&grown));
-	}
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(murmur2_is_javas),
 		cmocka_unit_test(bytes_above_127_are_unsigned),
-		cmocka_unit_test(keys_prove_their_partitioners),
-		cmocka_unit_test(chance_proves_nothing),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
