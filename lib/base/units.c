@@ -178,13 +178,6 @@ static bool number_is_date(int64_t number, char date[DATE_TEXT_MAX])
 	return true;
 }
 
-bool time_has_other_unit(int64_t ms)
-{
-	char date[DATE_TEXT_MAX];
-
-	return (ms >= 1000000000 && ms < 10000000000) || number_is_date(ms, date);
-}
-
 void time_warn_of_unit(int64_t ms)
 {
 	char date[DATE_TEXT_MAX];

@@ -33,8 +33,6 @@ enum time_syntax {
  * moment. `now_ms` is the current time. 0 or E_INVALID. */
 MUST_USE int time_parse(const char *text, enum time_syntax syntax, int64_t now_ms, int64_t *ms,
 			struct err *err);
-/* Whether a timestamp has ten digits, as seconds do, or is the digits of a date. */
-bool time_has_other_unit(int64_t ms);
 /* TIME_SYNTAX_DATA's warnings for a number that was parsed elsewhere. */
 void time_warn_of_unit(int64_t ms);
 /* Appends "2026-08-01T17:30:00+02:00", in the local time zone. */
