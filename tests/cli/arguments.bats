@@ -6,7 +6,7 @@ load common
 
 setup_file()
 {
-	suite_start
+	suite_start log.retention.ms=-1
 }
 
 # The values 1 to 3 are three hours old, and 4 and 5 half an hour. $ms lies between them.

@@ -267,6 +267,7 @@ LARGE_SCHEMA='def large: {payload: [], schema: {type: "array", default: [range(1
 }
 
 @test "command sink: records that were not acknowledged come again" {
+	kav_b topics create "$T" -p 1 --config retention.ms=-1 --wait
 	produce --input json <<-'EOF'
 		{"key":"k","value":"a \"b\"\n","timestamp":1787500000000,"headers":{"h":"v"}}
 	EOF

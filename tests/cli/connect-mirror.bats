@@ -177,7 +177,7 @@ has_ended_at()
 }
 
 @test "mirror-maker: committed records keep their partition, headers and time, once across a restart" {
-	a topics create "$T" -p 3
+	a topics create "$T" -p 3 --config retention.ms=-1
 	numbers a 1 3000 -H h=v --command-property compression.type=zstd
 	numbers a 3001 3010 --transactional-id "$T" -T 0000000001000
 	a producer --topic "$T" --key gone --tombstone --quiet </dev/null

@@ -327,13 +327,13 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	local config
 
 	a topics create "$T" -p 1 --wait
-	put k:1
+	a producer "$T" --key k --value 1 --timestamp -2h
 	for config in cleanup.policy=compact retention.ms=3600000 message.timestamp.type=LogAppendTime; do
 		set -- a copy "$T" "$T-${config%=*}"
 		a topics create "$4" -p 1 --wait --config "$config"
 		refused "has $config on the target" "$@"
 		has a "$4" ''
-		is_silent "$@" --force
+		"$@" --force
 		is_silent "$@"
 	done
 }

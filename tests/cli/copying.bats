@@ -55,7 +55,7 @@ values()
 @test "copying: records arrive as they are, and the next run goes on behind them" {
 	make "$T" 3
 	seq 1 500 | sed 's/.*/k&:&/' | put "$T"
-	echo '{"value":null,"key":"gone","headers":[{"key":"h","value":"x"}],"timestamp":1700000000000}' |
+	echo '{"value":null,"key":"gone","headers":[{"key":"h","value":"x"}],"timestamp":"-1h"}' |
 		"$KAVKA_BIN" producer -b "$BROKER" -t "$T" --input json
 	run --separate-stderr copy "$T" "$T-to"
 	expect 0

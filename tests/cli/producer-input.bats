@@ -149,16 +149,19 @@ produce() { timeout 60 "$KAVKA_BIN" producer -b "$BROKER" "$T" "$@"; }
 	[ "$(got "$T" -e -f '%k ')" = $'a b \xef\xbb\xbfa ' ]
 }
 
-@test "producer: expired timestamps cause one warning, in every form of input" {
+@test "producer: expired timestamps cause one warning, and status 7 if no record is newer" {
 	local warning="kavka producer: $T has retention.ms=3600000 and gets records that are older: it may delete them at once"
 
 	"$KAVKA_BIN" topics create -b "$BROKER" "$T" --config retention.ms=3600000 --wait
 	run -0 produce --input json < <(printf '{"value":1,"timestamp":"%s"}\n' now -2h -3h)
 	out "$warning"
-	run -0 produce --input hex --transactional-id "$T" <<<$'-\t00\t\t1500000000000'
+	run -0 produce --input json <<<'{"value":1,"timestamp":"-2h"}'$'\n''{"value":2}'
 	out "$warning"
-	run -0 produce --input csv --timestamp 2020-01-01 <<<$'a,b\n1,2'
-	out "$warning"
+	run -7 produce --input hex --transactional-id "$T" <<<$'-\t00\t\t1500000000000'
+	[ "${lines[0]}" = "$warning" ]
+	out_has "all records for $T are past its retention"
+	run -7 produce --input csv --timestamp 2020-01-01 <<<$'a,b\n1,2'
+	run -7 produce --value 1 --timestamp 2020-01-01 --dry-run
 	run -0 produce --value 1 --timestamp now
 	out ""
 }
@@ -187,19 +190,12 @@ produce() { timeout 60 "$KAVKA_BIN" producer -b "$BROKER" "$T" "$@"; }
 	done
 }
 
-@test "producer: a timestamp in seconds is refused if retention would delete the record" {
+@test "producer: a timestamp in seconds fails if retention would delete the record" {
 	local line='{"value":"kept","timestamp":1787500000}' config
 
-	run -1 produce --input json <<<"$line"
-	out_has "line 1: retention can delete"
-	"$KAVKA_BIN" topics create -b "$BROKER" "$T" --wait
-	run -1 produce --input json --dry-run <<<"$line"
-	run -1 produce --input hex <<<$'-\t00\t\t20261229'
-	run -7 produce --input json <<<'{"value":"first"}'$'\n'"$line"
-	out_has "line 2: retention can delete"
-	[ "$(got "$T" -e)" = first ]
-	produce --input json <<<'{"value":"day 2 of a test","timestamp":172800000}'
-	produce --value 1 --timestamp 1970-02-01T00:00Z
+	run -7 produce --input json <<<"$line"
+	out_has "write 1787500000000"
+	out_has "past its retention"
 	for config in retention.ms=-1 cleanup.policy=compact message.timestamp.type=LogAppendTime; do
 		"$KAVKA_BIN" topics create -b "$BROKER" "$T-${config%=*}" --config "$config" --wait
 		T=$T-${config%=*} produce --input json --key a <<<"$line"
