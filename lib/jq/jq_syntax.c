@@ -282,14 +282,16 @@ static struct jq_expr *parse_object(struct parser *p)
 
 		if (!key || !parser_grow(p))
 			return NULL;
-		if (!is_name || key->kind != JQ_MEMBER) {
-			p->is_opaque = true;
-			expr_append(p, expr, STR_NULL, is_name ? key->right : key);
-		}
+
+		const bool is_computed = !is_name || key->kind != JQ_MEMBER;
+		const bool has_value = parse_token(p, ":");
+
+		p->is_opaque |= is_computed;
 		for (const struct jq_item *item = expr->items; item; item = item->next)
 			p->is_opaque |= str_eq(item->key, key->name);
-		if (!expr_append(p, expr, key->name,
-				 parse_token(p, ":") ? parse_object_value(p) : key))
+		if (is_computed && has_value)
+			expr_append(p, expr, STR_NULL, is_name ? key->right : key);
+		if (!expr_append(p, expr, key->name, has_value ? parse_object_value(p) : key))
 			return NULL;
 	} while (parse_token(p, ","));
 	return parse_token(p, "}") ? expr : NULL;

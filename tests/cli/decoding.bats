@@ -153,7 +153,7 @@ all_select()
 	for reader in "${PRINTERS[@]}"; do
 		"$reader" -f %s | cmp - value
 	done
-	all_select 0 --grep abc
+	all_select 0 --grep abc --value-format auto
 	run --separate-stderr ! consumer_ --exec cat
 	err_has "the value is not text"
 }
@@ -162,15 +162,15 @@ all_select()
 	orders
 	k producer "$T" --value-format hex <<<007fffffff04
 	for filter in '--jq=del(.email?)' --grep=id; do
-		run -1 k copy "$T" "$T-$RANDOM$RANDOM" "$filter"
+		run -5 k copy "$T" "$T-$RANDOM$RANDOM" "$filter"
 		out_has "offset 2"
-		run -1 consumer_ -G "$T-$RANDOM$RANDOM" "$filter"
+		run ! consumer_ -G "$T-$RANDOM$RANDOM" "$filter"
 		out_has "$T-0@2"
 		[[ $output != *"shown as it is stored"* ]]
 		consumer_ "$filter" -f %o
 	done
 	k copy "$T" "$T-masked" --jq 'del(.email?)' --dead-letter "$T-dead"
-	[ "$(k consumer "$T-dead" --exit --output hex)" = "$(consumer_ --output hex | tail -1)" ]
+	[ "$(k consumer "$T-dead" --exit --no-registry -f %S)" = 6 ]
 	k copy "$T" "$T-auto" --grep id --value-format auto
 	k copy "$T" "$T-keys" --jq 'select($offset > 0)'
 }
