@@ -30,11 +30,6 @@ def each(option, values):
     return " ".join(f"{option} {value}" for value in values)
 
 
-def for_release(line):
-    """Its `groups reset` creates a group without being told to."""
-    return re.sub(r"^(groups .*) --create", r"\1", line)
-
-
 class Side(World):
     """Every trial starts from the same snapshot of the broker's directory, which the release has
     written. The release also runs the setups and reads the state, on both sides."""
@@ -46,7 +41,8 @@ class Side(World):
         "metadata.max.idle.interval.ms": 0,
     }
     setup = [
-        *map(for_release, [*SHARED, *lines.SETUP]),
+        *SHARED,
+        *lines.SETUP,
         f"{TENANT} --operation All --resource-pattern-type prefixed "
         f"{each('--topic', TENANT_TOPICS.split())} {each('--group', TENANT_GROUPS.split())}",
         f"{TENANT} --operation All --transactional-id *",
@@ -56,7 +52,7 @@ class Side(World):
         "acls add --allow-principal User:other --operation Read "
         + each("--topic", (f"other-{number}" for number in range(100))),
         "topics create b-rdkafka -p 4 --wait",
-        "groups reset live -t orders --to-offset 1 --execute",
+        "groups reset --create live -t orders --to-offset 1 --execute",
     ]
 
     def __init__(self, binary, release):
@@ -134,7 +130,7 @@ class Side(World):
         case = trial.case
         run = TrialRun(self, SHARED_SUFFIX if case.setup is None else None)
         for line in case.setup or []:
-            run.admin(self.patient(for_release(line)))
+            run.admin(self.patient(line))
         status, out, err, received = run.observe(trial)
         is_changed = self.log_sizes() != self.initial_sizes
         # Describing a group fails in part once its member's topic is deleted.
