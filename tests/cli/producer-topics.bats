@@ -104,7 +104,7 @@ live_key_count()
 @test "producer: text is refused among serialized records, without a subject or a registry" {
 	with_subject value r.avsc
 	produce <<<'{"n":1}'
-	kav_b copy "$T" "$T-copy"
+	consume --output hex | kav_b producer "$T-copy" --input hex
 	run -1 kav_b producer "$T-copy" --input csv <<<$'n\n2'
 	out_has "the newest values of $T-copy have a schema"
 	kav_b producer "$T-copy" --value-format registry --value-subject "$T-value" <<<'{"n":2}'
@@ -112,8 +112,8 @@ live_key_count()
 	unset KAVKA_REGISTRY_URL
 	run -1 produce <<<'{"n":2}'
 	# Neither an undecoded export nor a tombstone is text.
-	consume --json >export
-	produce --input json <export
+	consume --json >exported
+	produce --input json <exported
 	produce --tombstone --key k
 	produce --no-registry <<<a
 	produce <<<b
