@@ -615,7 +615,7 @@ take_practice_topics()
 	miss 3 "echo refunded | kavka producer @tickets --key desk --header source=desk" '*Its key*'
 	solve 3
 	solve 4
-	miss 5 "kavka topics create @seats --config cleanup.policy=compact,delete" '*has a newer one*'
+	miss 5 "kavka topics create @seats --config cleanup.policy=compact,delete" '*a newer one*'
 	answer_from "kavka topics delete ${prefix:-}seats --wait"
 	solve 5
 	miss 6 "printf '12B:tom\n12B:tom\n12B:tom\n' | kavka producer @seats -K :" \
