@@ -576,12 +576,12 @@ static bool jq_is_damaged_json(struct str text)
 /* As a string, damaged JSON would pass through an edit such as del(.email?) unchanged. */
 static int jq_program_check_text(const struct jq_program *p, struct str text, struct err *err)
 {
+	struct err why = {0};
+
 	if (p->use != JQ_USE_ACT || p->intent.read == JQ_SUBJECT_OTHER || !jq_is_damaged_json(text))
 		return 0;
-	if (json_check(text, err) < 0)
-		err_add(err, E_MALFORMED,
-			"the value is invalid JSON (--value-format string reads it as text)");
-	return E_MALFORMED;
+	return err_set(err, E_MALFORMED, "%s (--value-format string reads the value as text)",
+		       json_check(text, &why) < 0 ? why.text : "invalid JSON");
 }
 
 /* Evaluates the expression with libjq, on p->reduced unless that is null. */
