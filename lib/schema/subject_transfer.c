@@ -33,8 +33,9 @@ struct link {
 	/* These two are the source's numbers. */
 	int visited_version; /* link_advance() has dealt with all up to it */
 	int newest_version;  /* that the target is known to have */
-	bool owns_level;     /* nobody had configured the target's subject */
-	bool has_draft;      /* a dry transfer would have added a version */
+	bool has_tried_level;
+	bool owns_level; /* nobody had configured the target's subject */
+	bool has_draft;  /* a dry transfer would have added a version */
 };
 
 struct deletion {
@@ -415,9 +416,12 @@ static int version_check(struct subject_transfer *t, struct link *link, const js
 static int version_register(struct subject_transfer *t, struct link *link, const json_t *body,
 			    int version, struct transferred *out, struct err *err)
 {
-	int rc =
-		link->state == LINK_MISSING && !link->owns_level ? level_transfer(t, link, err) : 0;
+	int rc = 0;
 
+	if (link->state == LINK_MISSING && !link->has_tried_level) {
+		rc = level_transfer(t, link, err);
+		link->has_tried_level = rc == 0;
+	}
 	if (rc == 0)
 		rc = version_post(t, link, body, err);
 	if (rc == E_INVALID && link->state == LINK_CREATED && link->owns_level)
