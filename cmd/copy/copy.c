@@ -14,6 +14,7 @@
 
 #include "base/units.h"
 #include "base/warning.h"
+#include "jq/jq_intent.h"
 #include "output/json_out.h"
 #include "output/print.h"
 #include "selector/jq_key.h"
@@ -504,11 +505,13 @@ static void copy_print(struct copy *c)
 static int copy_init_recoder(struct copy *c, struct err *err)
 {
 	const struct registry_env target = registry_env_of(&c->args->to);
+	const char *jq = c->args->selection.jq;
 	const struct recoder_options options = {
 		.args = &c->args->registry,
 		.source = registry_env_of(&c->args->cluster),
 		.target = c->options.is_one_cluster ? NULL : &target,
 		.decoder = c->decoding.formatter.serde,
+		.may_edit = c->options.pipe || (jq && jq_intent_of(jq).can_edit),
 		.is_dry = c->options.is_dry,
 		.note = copy_note,
 		.ctx = c,

@@ -16,8 +16,7 @@ void subjects_transfer(struct copying *c)
 {
 	const struct copy_options *o = &c->options;
 
-	if (!o->recoder || o->edits || o->writes_text || o->to_origin ||
-	    !subjects_reach_consumers(c))
+	if (!o->recoder || o->writes_text || o->to_origin || !subjects_reach_consumers(c))
 		return;
 	for (size_t i = 0; i < c->plan_count; i++) {
 		const struct copy_topic *from = c->plan[i];

@@ -346,6 +346,7 @@ struct jq_intent jq_intent_of(const char *program)
 	return (struct jq_intent){
 		.is_condition = is_condition,
 		.can_drop = f.can_drop || is_condition,
+		.can_edit = !is_condition && (f.outputs & ~OUTPUT_RECORD),
 		.tests_null = f.tests_null,
 		.read = f.read,
 		.tested = is_condition ? MAX(f.tested, f.subject) : f.tested,

@@ -18,6 +18,7 @@ struct jq_intent {
 	 * the unchanged input. */
 	bool is_condition;
 	bool can_drop;   /* it is a condition, or may have no output; true if that is not known */
+	bool can_edit;   /* it may print something other than its input or a verdict on it */
 	bool tests_null; /* its input, as `. == null`, `. // 0`, `nulls` and `values` do */
 	enum jq_subject read;   /* anywhere; passing the input on is not reading it */
 	enum jq_subject tested; /* by the conditions that can drop the record */

@@ -379,7 +379,8 @@ int recoder_transfer_subject(struct recoder *r, const struct recoding *what, str
 
 	subject_format(source, what->from, what->part);
 	subject_format(target, what->to, what->part);
-	if (!r->source || (r->writing == r->source && strcmp(source, target) == 0))
+	if (r->options.may_edit || !r->source ||
+	    (r->writing == r->source && strcmp(source, target) == 0))
 		return 0;
 
 	int rc = subject_transfer_subject(recoder_transfer(r),
@@ -471,6 +472,8 @@ static int route_accepts(struct recoder *r, const struct recoding *what, struct 
 
 	if (rc < 0)
 		return rc;
+	if (*what->owns_subject && !r->options.may_edit)
+		return 1;
 	if (!route->key.source)
 		return !route->latest;
 
@@ -503,7 +506,7 @@ int recoder_conform(struct recoder *r, const struct recoding *what, struct slice
 	if (rc == 0)
 		rc = route_accepts(r, what, f.route, err);
 	if (rc != 0)
-		return rc < 0 ? rc : framed_translate(r, what, &f, false, out, err);
+		return rc < 0 ? rc : framed_translate(r, what, &f, !r->options.may_edit, out, err);
 	if (serde_has(decoder, what->part))
 		rc = serde_decode(decoder, what->part, what->from, what->original, &text, err);
 	else if (record_id_is_present(what->original, what->part))

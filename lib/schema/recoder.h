@@ -19,7 +19,8 @@ struct recoder_options {
 	struct registry_env source;
 	const struct registry_env *target; /* NULL: the same cluster */
 	struct serde *decoder;             /* of the source's records; may be NULL */
-	bool is_dry;                       /* nothing is registered; results lack their ids */
+	bool may_edit; /* some values may change, so subjects of values do not travel whole */
+	bool is_dry;   /* nothing is registered; results lack their ids */
 	void (*note)(void *ctx, const char *text); /* a schema was registered */
 	void *ctx;
 };
@@ -45,8 +46,8 @@ bool recoder_knows_both_sides(const struct recoder *r);
 /* Makes the source's registry the writing one. Before the first record. */
 void recoder_keep_ids(struct recoder *r);
 
-/* Gives the target the source's subject in the writing registry, unless it has one that is not
- * owned. Needs no `original`. */
+/* Gives the target the source's subject in the writing registry, unless options.may_edit, or it has
+ * one that is not owned. Needs no `original`. */
 MUST_USE int recoder_transfer_subject(struct recoder *r, const struct recoding *what,
 				      struct err *err);
 
@@ -54,9 +55,9 @@ MUST_USE int recoder_transfer_subject(struct recoder *r, const struct recoding *
  * (subject_transfer.h). Bytes that the source's registry does not know stay as they are. */
 MUST_USE int recoder_translate(struct recoder *r, const struct recoding *what, struct slice *out,
 			       struct err *err);
-/* The same for an original that an edit has left unchanged, so only its own schema is registered.
- * If the target has a subject that lacks this schema and is not owned, the original is serialized
- * with that subject's latest version. */
+/* The same, but with options.may_edit only the original's own schema is registered. If the target
+ * has a subject that lacks this schema and is not owned, the original is serialized with that
+ * subject's latest version. */
 MUST_USE int recoder_conform(struct recoder *r, const struct recoding *what, struct slice *out,
 			     struct err *err);
 /* Serializes a text that replaces the original: with the target's subject, else with the original's

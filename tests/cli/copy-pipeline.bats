@@ -384,6 +384,16 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	warns "$T-" "$@" --dead-letter-limit 2
 }
 
+@test "copy --dead-letter: a missing registry stops the run" {
+	registry
+	user 1 eu
+	set -- "$KAVKA_BIN" copy "$T" "$T-to" -b "$BROKER" --jq 'del(.email)' --dead-letter "$T.failed"
+	refused "--registry URL" env -u KAVKA_REGISTRY_URL "$@"
+	[ -z "$(log "$T.failed")$(log "$T-to")" ]
+	is_silent "$@"
+	[[ $(log "$T-to") == 'u1={"id":1,'* ]]
+}
+
 @test "copy --dead-letter: unmasked records reach another cluster only in a topic that exists" {
 	table "$T"
 	put 'a:{"email":"x@y"}' 'b:{"email":"x@y"'

@@ -450,6 +450,13 @@ shares_work()
 	committed 100,0
 }
 
+@test "exec: a missing registry makes no dead letters" {
+	kav_b producer "$T" -p 0 --value-format hex <<<000000000102
+	run -1 each cat --jq .id --dead-letter "$T.dead"
+	out_has "--registry URL"
+	[ -z "$(letters)" ]
+}
+
 @test "exec: warns of a dead-letter topic that the broker will not create" {
 	[ -n "${BROKER_IS_OURS:-}" ] || skip "needs auto.create.topics.enable=false"
 	run -0 each true --dead-letter "$T.missing"

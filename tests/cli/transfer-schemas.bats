@@ -162,8 +162,11 @@ copied() { on test consumer "$T-$1" --from-beginning -e -q | paste -sd ' '; }
 	run -0 copy given --dry-run
 	out_has "would register schemas for subject $T-given-value"
 	[ "$(api test GET /subjects)" = '["people-value"]' ]
-	for name in made given; do
-		is_silent copy "$name"
+	is_silent copy made
+	is_silent copy given
+	b topics create "$T-selected" -p 1 --wait
+	is_silent copy selected --jq 'select(.a > 0)'
+	for name in made given selected; do
 		[ "$(copied "$name")" = '{"a":1,"b":2} {"a":3}' ]
 		[ "$(versions test "$T-$name-value") $(level test "$T-$name-value")" = "a ab abc FORWARD" ]
 	done
@@ -326,6 +329,12 @@ copied() { on test consumer "$T-$1" --from-beginning -e -q | paste -sd ' '; }
 	[ "$(versions prod "$T-made-value") $(level prod "$T-made-value")" = "a ab FORWARD" ]
 	[ "$(versions prod "$T-made-key")" = k ]
 	[ "$(versions prod "$T-given-value"),$(versions prod "$T-taken-value")" = ,az ]
+
+	# A condition is no edit, and a plain record among the others stays plain.
+	a producer "$T" --value '{"a":1}' --no-registry
+	is_silent on prod copy "$T" "$T-selected" --jq '.a == 1'
+	[ "$(versions prod "$T-selected-value")" = "a ab" ]
+	a consumer "$T-selected" --from-beginning -e -q --no-registry | grep -x '{"a":1}'
 
 	# Another cluster may have another registry.
 	is_silent on prod copy "$T" "$T-far" --to "$OTHER" --force
