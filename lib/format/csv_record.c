@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
+#include <time.h>
 
 #define TITLE_HINT "--skip-lines N skips lines above the header"
 /* Longer text is not examined for a decimal comma. */
@@ -604,14 +605,27 @@ static bool csv_repeats_header(struct csv_records *r, const struct csv_row *row)
 	return true;
 }
 
-/* A number or a date: 7, 007, 12,5, 2026-08-01 or 8/1/26, but not 25%. `name` is terminated. */
-static bool csv_resembles_data(struct str name)
+/* 2026-08-01, 8/1/26, 1. 8. 2026, 01-Aug-26 or Aug 1, 2026. A time may follow. */
+static bool csv_begins_with_date(const char *text)
 {
+	static const char *const formats[] = {"%d-%b-%y", "%d %b %y", "%b %d, %y"};
+	struct tm date = {};
 	char digit[2];
 
-	return csv_is_number(name) || csv_is_integer(name) ||
-	       (csv_resembles_number(name) && strpbrk(name.data, ".,")) ||
-	       sscanf(name.data, "%*4[0-9]%*1[-./]%*2[0-9]%*1[-./]%1[0-9]", digit) == 1;
+	for (size_t i = 0; i < ARRAY_LEN(formats); i++)
+		if (strptime(text, formats[i], &date))
+			return true;
+	return sscanf(text, "%*4[0-9]%*1[-./] %*2[0-9]%*1[-./] %1[0-9]", digit) == 1;
+}
+
+/* A date, or a number such as 007, 12,5 or $12. A quantile such as 25% is a usual name. `name` is
+ * terminated. */
+static bool csv_resembles_data(struct str name)
+{
+	const bool is_quantile = strchr(name.data, '%') && !strpbrk(name.data, ".,");
+
+	return csv_is_number(name) || (csv_resembles_number(name) && !is_quantile) ||
+	       csv_begins_with_date(name.data);
 }
 
 /* The column's name as a number; -1 if it is none, or if there is no such column. */

@@ -245,13 +245,21 @@ static void a_header_with_a_number_or_a_date_must_be_confirmed(void **state)
 {
 	static const char *const typed[] = {"31=number"};
 	static const char *const headless[] = {
-		"1,ann",         "ann,1990",       "ann,2,3",      "1,ann,2",         "ann,1,2,4",
-		"ann,2011,2001", "2001,2011,2005", "a,31,2026",    "ann,0.5",         "ann,01234",
-		"ann;12,5",      "ann,2026-08-01", "ann,1.8.2026", "ann,8/1/26 9:00", "ann,-1,0"};
-	static const char *const headed[] = {
-		"0,1",         "id,0,1,2",         "student,1,2,sum",
-		"month,01,02", "town,2001,2011",   "a,2026,2025",
-		"25%,65+,1st", "ann,red\nbob,red", "line1,true\nline2,false"};
+		"1,ann",         "ann,1990",          "ann,2,3",         "1,ann,2",
+		"ann,1,2,4",     "ann,2011,2001",     "2001,2011,2005",  "a,31,2026",
+		"ann,0.5",       "ann,01234",         "ann;12,5",        "ann,2026-08-01",
+		"ann,1.8.2026",  "ann,8/1/26 9:00",   "ann,-1,0",        "ann,$12",
+		"ann,01-Aug-26", "ann,1 August 2026", "ann;Aug 1, 2026", "ann,1. 8. 2026"};
+	static const char *const headed[] = {"0,1",
+					     "id,0,1,2",
+					     "student,1,2,sum",
+					     "month,01,02",
+					     "town,2001,2011",
+					     "a,2026,2025",
+					     "25%,65+,1st",
+					     "ann,red\nbob,red",
+					     "line1,true\nline2,false",
+					     "5 to 10,Aug 26,1 market"};
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(headless); i++)
