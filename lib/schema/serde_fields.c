@@ -3,6 +3,22 @@
 #include "schema/json_schema.h"
 #include "schema/serde_int.h"
 
+/* Bounds the walk through a JSON Schema, whose references may form a cycle. */
+#define SHAPES_MAX 1024
+
+/* The properties may also be behind "$ref", or in the parts of "allOf", "anyOf" and "oneOf". */
+static void shape_fields(const struct shape *shape, unsigned *shape_count,
+			 void (*add)(void *ctx, struct str name), void *ctx)
+{
+	if (shape->kind == SHAPE_NOT || ++*shape_count > SHAPES_MAX)
+		return;
+	if (shape->kind == SHAPE_TYPE)
+		JSON_FOREACH_MEMBER (member, json_node_get(shape->json, "properties"))
+			add(ctx, member->key);
+	for (size_t i = 0; i < shape->part_count; i++)
+		shape_fields(shape->parts[i], shape_count, add, ctx);
+}
+
 static int schema_fields(struct serde *s, const struct schema *schema,
 			 void (*add)(void *ctx, struct str name), void *ctx, struct err *err)
 {
@@ -16,9 +32,7 @@ static int schema_fields(struct serde *s, const struct schema *schema,
 		rc = schemas_json(s->schemas, schema, &json, err);
 		if (rc < 0)
 			return rc;
-		JSON_FOREACH_MEMBER (member,
-				     json_node_get(json_schema_document(json), "properties"))
-			add(ctx, member->key);
+		shape_fields(json_schema_root(json), &(unsigned){0}, add, ctx);
 	} else if (schema->kind == SCHEMA_AVRO) {
 		const struct avro_schema *avro;
 

@@ -55,6 +55,17 @@ avro()
 	out $'id,city\n1,\n2,Oslo'
 }
 
+@test "CSV export: a JSON Schema's properties may be behind a reference, and in several parts" {
+	# shellcheck disable=SC2016  # $ref is JSON Schema's
+	local schema='{"$ref":"#/definitions/user","definitions":{"user":{"allOf":[
+		{"properties":{"id":{}}},{"type":"object","properties":{"id":{},"city":{}}}],
+		"not":{"properties":{"secret":{}},"required":["secret"]}}}}'
+
+	send json-schema "$schema" '{"id":1}' --value '{"id":2,"city":"Oslo"}'
+	export_csv
+	out $'id,city\n1,\n2,Oslo'
+}
+
 @test "CSV export: of a Protobuf schema, the columns are those of the first record's message" {
 	local start='syntax = "proto3"; message A { int32 a = 1; } message B { int32 id = 1;'
 
