@@ -57,6 +57,20 @@ stopped()
 	grep -F '[KafkaRaftServer nodeId=1] Kafka Server started' err
 }
 
+@test "broker: a container's own boot id is not taken for the machine's" {
+	local path=/proc/sys/kernel/random/boot_id
+
+	needs_linux "boot ids"
+	cp /proc/sys/kernel/random/uuid id
+	unshare -rm mount --bind id "$path" 2>/dev/null || skip "no mount namespaces here"
+	unshare -rm sh -c "mount --bind id $path"' && exec "$@"' sh \
+		"$KAVKA_BIN" broker --listen "$BROKER" --data "$PWD/data" >out 2>err 3>&- &
+	PID=$!
+	wait_for 60 is_ready_or_gone
+	[ -f data/.kavka-boot-id ]
+	[ ! -s data/.kavka-boot-id ]
+}
+
 # Mounts 24 MiB at $DISK.
 mount_small_disk()
 {
