@@ -130,7 +130,8 @@ kavka_folder(auth lib/auth kavka_http)
 kavka_folder(object lib/object kavka_auth)
 kavka_folder(tiered lib/tiered kavka_object)
 kavka_folder(net lib/net kavka_auth library::libuv)
-kavka_folder(client lib/client kavka_net kavka_output library::libpcre2-8)
+kavka_folder(job lib/job kavka_wire)
+kavka_folder(client lib/client kavka_job kavka_net kavka_output library::libpcre2-8)
 
 # ---- lib: what several commands share --------------------------------------------------------
 kavka_folder(schema lib/schema kavka_http)
