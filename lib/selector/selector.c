@@ -165,6 +165,20 @@ bool selector_jq_can_drop(const char *expression)
 	return expression && jq_intent_of(expression).can_drop;
 }
 
+bool selector_jq_can_edit(const char *expression)
+{
+	return expression && jq_intent_of(expression).can_edit;
+}
+
+bool selector_jq_reads_only_key(const char *expression)
+{
+	const struct jq_intent intent = jq_intent_of(expression);
+
+	return intent.read == JQ_SUBJECT_OTHER && !intent.tests_null &&
+	       !strstr(expression, "headers") && !strstr(expression, "$offset") &&
+	       !strstr(expression, "$timestamp");
+}
+
 /* 1, 0 or an error. Only a miss with an escaped letter is searched again. */
 static int selector_search(struct selector *s, struct grep *pattern, struct str text,
 			   const struct record_view *view, struct err *err)

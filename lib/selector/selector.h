@@ -51,6 +51,10 @@ void selector_set_acting(struct selector *s, bool is_acting);
 /* Whether a jq expression may drop a record, as `.a > 1` and `.items[]` may and `del(.a)` cannot.
  * True if that is not known; false for NULL. Needs no libjq. */
 bool selector_jq_can_drop(const char *expression);
+/* Likewise, whether it may change a value, as `del(.a)` may and `select(.a > 1)` cannot. */
+bool selector_jq_can_edit(const char *expression);
+/* Whether it treats all records of a key alike, since it reads only the key and its partition. */
+bool selector_jq_reads_only_key(const char *expression);
 
 /* Returns the number of results, 0 if the record is not selected. They differ from `view` in their
  * value at most, and are borrowed until the next call. A NULL selector returns `view` itself.

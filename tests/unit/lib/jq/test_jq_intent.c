@@ -77,6 +77,12 @@ static void only_a_test_of_the_input_provides_for_null([[maybe_unused]] void **s
 	       "select(.a < 5) // empty", "def gone: . == null; .a | gone");
 }
 
+static void a_selection_cannot_edit([[maybe_unused]] void **state)
+{
+	EXPECT(!intent.can_edit, ".", ".a > 1", "select(.a) | select(.b)", "values");
+	EXPECT(intent.can_edit, "select(.a) | del(.b)", ".paid", ".[]", ".a = 1");
+}
+
 static void what_is_read_is_known([[maybe_unused]] void **state)
 {
 	EXPECT(intent.read == JQ_SUBJECT_OTHER, ".", "values", ". != null", "$key.id > 1",
@@ -93,6 +99,7 @@ int main(void)
 		cmocka_unit_test(a_long_list_is_still_a_condition),
 		cmocka_unit_test(an_edit_cannot_drop),
 		cmocka_unit_test(only_a_test_of_the_input_provides_for_null),
+		cmocka_unit_test(a_selection_cannot_edit),
 		cmocka_unit_test(what_is_read_is_known),
 	};
 
