@@ -24,9 +24,8 @@
 #define KAVKA_CMD_CONSOLE_CONSOLE_INT_H
 
 #include "cmd/cli/process/signals.h"
-#include "cmd/cli/records/commit_guard.h"
+#include "cmd/cli/records/job_group.h"
 #include "cmd/cli/records/decoding.h"
-#include "cmd/cli/records/starts.h"
 #include "cmd/cli/records/walk.h"
 #include "cmd/cli/records/part_format.h"
 #include "cmd/cli/records/place_opt.h"
@@ -111,10 +110,9 @@ struct receiver {
 	struct consumer *consumer; /* NULL: no topic */
 	const char *group;         /* NULL: the partitions are assigned manually */
 	int32_t partition_count;   /* that are assigned manually */
-	struct commit_guard guard; /* the group when it was joined; in the run's arena */
-	bool is_filter_foreign;    /* the group must not skip the records that it drops */
-	bool has_refused;          /* that filter has dropped a record */
-	struct starts shown;       /* the partitions in which the group has shown a record */
+	struct job_group job;      /* the group when it was joined; in the run's arena */
+	bool adopts;               /* its offsets, whatever the filter */
+	const char *other_field;   /* in which its job differs; then nothing is read or committed */
 	struct walk walk;          /* from the last move on, without an end */
 	struct merge *merge;       /* from a seek by time until it has caught up; else NULL */
 	bool is_paused;
@@ -231,7 +229,7 @@ void session_load_history(struct console *c);
  * the topic does not exist and is not created, nothing changes. */
 MUST_USE int session_use_topic(struct console *c, const char *topic, bool shows_past,
 			       struct err *err);
-/* NULL: leaves the group. `adopts` is as in struct commit_guard. */
+/* NULL: leaves the group. `adopts` is like --offset stored. */
 MUST_USE int session_use_group(struct console *c, const char *group, bool adopts, struct err *err);
 
 /* ---- topic_format.c ---- */

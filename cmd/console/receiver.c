@@ -37,15 +37,11 @@ static void receiver_assigned(void *ctx, const struct position *parts, size_t co
 			    list.text);
 }
 
-/* As in `consumer`: a filter that is not the group's may turn out to be a search, so it commits
- * neither a position that it has merely started at, nor anything once it has dropped a record. */
-static int64_t receiver_undone(void *ctx, struct str topic, int32_t partition)
+static int64_t receiver_undone(void *ctx, struct str topic UNUSED, int32_t partition UNUSED)
 {
 	const struct receiver *r = &((struct console *)ctx)->receiver;
 
-	if (r->is_filter_foreign && (r->has_refused || !starts_has(&r->shown, topic, partition)))
-		return OFFSET_NONE;
-	return INT64_MAX;
+	return r->other_field ? OFFSET_NONE : INT64_MAX;
 }
 
 static void receiver_note(void *ctx, const char *text)
@@ -82,9 +78,10 @@ static int receiver_read_group(struct console *c, struct err *err)
 	struct receiver *r = &c->receiver;
 	const char *group = client_config_str(r->connection.config, CC_GROUP_ID);
 
-	r->guard = (struct commit_guard){
-		.topics = arena_memdup(&c->run->arena, &topic, sizeof(topic)), .topic_count = 1};
-	return commit_guard_read(&r->guard, r->connection.client, group, &c->run->arena, err);
+	r->job = (struct job_group){.id = str_of(group),
+				    .topics = arena_memdup(&c->run->arena, &topic, sizeof(topic)),
+				    .topic_count = 1};
+	return job_group_read(&r->job, r->connection.client, &c->run->arena, err);
 }
 
 void receiver_guard(struct console *c)
@@ -95,12 +92,13 @@ void receiver_guard(struct console *c)
 	if (!r->group || !client_config_bool(r->connection.config, CC_ENABLE_AUTO_COMMIT))
 		return;
 
-	const struct commit_fields fields =
-		commit_guard_fields(&c->display->args.selection, NULL, a);
+	struct job_line line = job_line_of(&c->display->args.selection);
+	struct job next;
 
-	r->has_refused = false;
-	r->is_filter_foreign = !commit_guard_allows_filter(&r->guard, fields);
-	consumer_set_commit_metadata(r->consumer, commit_guard_metadata(&r->guard, fields, a));
+	line.intent = r->adopts ? JOB_STORED : JOB_SAME_LINE;
+	job_line_init(&line, a);
+	r->other_field = job_other_field(job_group_decide(&r->job, &line, false, &next, a));
+	consumer_set_commit_metadata(r->consumer, job_format(&next, a));
 }
 
 /* `config` is an additional "key=value" outside a group, or NULL. */
@@ -163,7 +161,6 @@ void receiver_close(struct console *c)
 		console_say(c, TONE_DIM, "left group %s", r->group);
 	merge_free(r->merge);
 	walk_fini(&r->walk);
-	starts_fini(&r->shown);
 	consumer_free(r->consumer);
 	r->consumer = NULL;
 	session_disconnect(c, &r->connection);
@@ -416,6 +413,16 @@ static bool receiver_show(struct console *c, const struct record_view *v)
 
 	if (r->is_paused)
 		return false;
+	if (r->other_field) {
+		console_say(
+			c, TONE_YELLOW,
+			"the offsets of group %s were committed with another %s. To only look, "
+			"leave the group with \\group; to consume as this group, type \\group %s "
+			"stored",
+			r->group, r->other_field, r->group);
+		r->is_paused = true;
+		return false;
+	}
 	if (r->is_paging && display_page_is_full(c->display)) {
 		console_say(c, TONE_DIM, "Press Enter for more%s.",
 			    r->group ? "" : ", or type \\tail for the newest records");
@@ -426,15 +433,6 @@ static bool receiver_show(struct console *c, const struct record_view *v)
 	bool holds = hold_is_due(c);
 	int selected = holds ? display_select(c, v, &results) : display_record(c, v, !r->is_paging);
 
-	if (selected == 0 && r->is_filter_foreign) {
-		console_say(c, TONE_YELLOW,
-			    "the filter drops %d@%" PRId64 ", which group %s would then skip. To "
-			    "only look, leave the group with \\group; to consume as this group, "
-			    "type \\group %s stored",
-			    v->partition, v->record->offset, r->group, r->group);
-		r->is_paused = r->has_refused = true;
-		return false;
-	}
 	r->is_held = holds && selected > 0;
 	if (r->is_held || selected < 0) {
 		console_say(c, TONE_DIM, "Press Enter to %s.", r->is_held ? "resume" : "retry");
@@ -446,8 +444,6 @@ static bool receiver_show(struct console *c, const struct record_view *v)
 		if (!r->is_paging)
 			display_restart(c);
 	}
-	if (r->group)
-		starts_add(&r->shown, v->topic, v->partition, v->record->offset);
 	r->match_count += selected > 0;
 	return true;
 }

@@ -215,7 +215,7 @@ int session_use_group(struct console *c, const char *group, bool adopts, struct 
 		rc = receiver_open(c, arena_strdup(&c->run->arena, group), err);
 	if (rc < 0)
 		return rc;
-	c->receiver.guard.adopts = adopts;
+	c->receiver.adopts = adopts;
 	receiver_guard(c);
 	return 0;
 }

@@ -80,6 +80,7 @@ static const struct opt consumer_opts[] = {
 	 .help = "Join this consumer group and commit its offsets."},
 	{"no-commit", OPT_FLAG, AT(skips_commits), .flags = OPT_OWN,
 	 .help = "Read from the group's offsets without joining the group or committing."},
+	OPTS_RESTART,
 	{"exec", OPT_STRING, AT(exec), .arg = "command", .flags = OPT_OWN,
 	 .summary = "Run a command for each record",
 	 .help = "Run this command in 'bash -eo pipefail' for each record, with the value as a "
@@ -148,7 +149,7 @@ static const struct opt_group consumer_opt_groups[] = {
 	{"Record selection",
 	 "topic from-beginning since offset partition tail follow max-messages until exit "
 	 "exact-times " SELECTION_OPT_NAMES
-	 " group no-commit assign include timeout-ms isolation-level skip-message-on-error"
+	 " group no-commit restart assign include timeout-ms isolation-level skip-message-on-error"
 	 " verbose"},
 	{"A command for each record",
 	 "exec batch exec-timeout retries dead-letter dead-letter-limit keep-progress"},

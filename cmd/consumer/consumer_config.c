@@ -334,7 +334,7 @@ static int config_named_group(struct run *run, struct consumer_args *args,
 	if (rc < 0)
 		return rc;
 	*group = arena_strdup(&run->arena, client_config_str(config, CC_GROUP_ID));
-	rc = commit_guard_check_id(*group, err);
+	rc = job_group_check_id(*group, err);
 	return rc < 0 ? rc : check_group(args, *group, err);
 }
 

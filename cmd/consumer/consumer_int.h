@@ -7,9 +7,8 @@
 #include "cmd/cli/connection/connect.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/process/signals.h"
-#include "cmd/cli/records/commit_guard.h"
 #include "cmd/cli/records/decoding.h"
-#include "cmd/cli/records/starts.h"
+#include "cmd/cli/records/job_group.h"
 #include "cmd/cli/records/walk.h"
 #include "cmd/cli/terminal/progress.h"
 #include "cmd/consumer/plan.h"
@@ -31,7 +30,7 @@ struct consumer_args {
 	const char *share_topic, *include, *partition;
 	struct opt_list topic_names, offsets;
 	bool from_beginning, exit_at_end, follows, is_latest, skips_generated_group;
-	bool skips_commits, is_verbose, exact_times;
+	bool skips_commits, restarts, is_verbose, exact_times;
 	const char *exec, *dead_letter, *keep_progress, *exec_timeout;
 	int64_t retries, batch_size, dead_letter_limit;
 	const char *since, *until, *sort, *max_memory, *partitioner_name;
@@ -149,7 +148,7 @@ enum record_outcome {
 };
 
 /* What guarding.h has refused. */
-enum refusal { REFUSED_NOTHING, REFUSED_GROUP, REFUSED_START, REFUSED_FILTER };
+enum refusal { REFUSED_NOTHING, REFUSED_GROUP, REFUSED_LINE };
 
 struct consuming {
 	struct run *run;
@@ -169,11 +168,7 @@ struct consuming {
 	bool is_partial; /* Ctrl-C ended --tail or a query early */
 	bool is_incomplete; /* an open transaction hid records that the answer needs */
 	struct printed printed;
-	struct commit_guard guard;
-	bool is_filter_foreign; /* the group must not skip the records that it drops */
-	struct starts selected; /* where such a filter has selected its first records */
-	struct str unanchored_topic; /* see guarding_uncommitted(); null: none */
-	bool has_commit_fields; /* the metadata of its commits is decided */
+	struct job_group job;
 	enum refusal refusal;
 	struct consumer_batch batch; /* the last one */
 	uint64_t count, count_max;

@@ -165,9 +165,7 @@ static int consuming_print(struct consuming *k, const struct record_view *v, str
 	if (count < 0)
 		return consuming_unselectable(k, v, count, err);
 	if (count == 0)
-		return guarding_check_dropped(k, v, err);
-	if (k->is_filter_foreign)
-		starts_add(&k->selected, v->topic, v->partition, v->record->offset);
+		return RECORD_DONE;
 	if (k->exec) {
 		if (exec_prepare(k->exec, results, count, err) < 0)
 			return consuming_bad(k, v, err);
@@ -668,8 +666,6 @@ int consuming_run(struct consuming *k)
 	struct err err = {0};
 	int rc, code;
 
-	if (k->args->policy->keeps_start)
-		options.resumed = guarding_resumed;
 	if (k->args->is_tail)
 		options.buffer_bytes = TAIL_BUFFER_BYTES;
 	if (k->args->exec)
@@ -728,6 +724,5 @@ int consuming_run(struct consuming *k)
 	exec_close(k->exec);
 	standby_free(k->standby);
 	printed_fini(&k->printed);
-	starts_fini(&k->selected);
 	return code;
 }

@@ -38,11 +38,13 @@ void explain_empty(const struct consuming *k)
 			    args->partitioner_name);
 	if (k->walk.read_count > 0)
 		return;
-	if (k->plan.group && (args->from_beginning || k->plan.resumes) && explain_has_resumed(k))
-		output_note(k->run,
-			    "group '%s' has no new records: %s applies only without a committed "
-			    "offset, and --no-commit with --offset beginning reads them all again",
-			    k->plan.group, args->from_beginning ? "--from-beginning" : "the start");
+	if (k->plan.group && args->from_beginning && explain_has_resumed(k))
+		output_note(
+			k->run,
+			"group '%s' has no new records: --from-beginning applies only without a "
+			"committed offset, and --no-commit with --offset beginning reads them all "
+			"again",
+			k->plan.group);
 	if (args->from.kind == PLACE_BEFORE_END && k->plan.until.kind == PLACE_END &&
 	    !k->plan.resumes && !k->plan.times.has_end && range_has_offsets(&k->walk.range))
 		output_note(k->run,

@@ -12,8 +12,8 @@ struct consumer_policy {
 	bool generates_group;
 	/* Joins a group that only a config file or a profile names. */
 	bool joins_configured_group;
-	/* Commits keep the start that the group's offsets record (guarding.h). */
-	bool keeps_start;
+	/* A line without a selection or a start is compared with the group's job too. */
+	bool is_always_job;
 	/* A group id loses control characters at both ends. Otherwise a line end is refused. */
 	bool trims_group;
 	/* --partition is a usage error if there is a group, also one that a config names. */

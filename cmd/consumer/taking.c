@@ -533,8 +533,7 @@ void taking_uncommitted(void *ctx, const struct position *parts, size_t count)
 {
 	struct consuming *k = ctx;
 
-	if (!k->plan.group || k->is_ending || guarding_uncommitted(k, parts->topic) ||
-	    k->plan.from.kind == PLACE_END)
+	if (!k->plan.group || k->is_ending || k->plan.from.kind == PLACE_END)
 		return;
 	if (parts->offset == OFFSET_BEGINNING)
 		taking_note(k, "the group has no committed offset for", parts, count,
@@ -582,10 +581,8 @@ void taking_reopen(struct consuming *k, struct str topic, int32_t partition)
 
 int taking_step(struct consuming *k, struct err *err)
 {
-	int rc = guarding_check_anchored(k, err);
+	int rc = k->plan.assigns ? taking_grow(k, err) : 0;
 
-	if (rc == 0 && k->plan.assigns)
-		rc = taking_grow(k, err);
 	if (rc == 0)
 		rc = walk_step(&k->walk, err);
 	k->is_done = k->is_done || rc == 1;

@@ -4,22 +4,22 @@
 #include "cmd/cli/output.h"
 #include "cmd/cli/process/signals.h"
 #include "cmd/cli/process/strict_shell.h"
-#include "cmd/cli/records/commit_guard.h"
 #include "cmd/cli/records/decoding.h"
+#include "cmd/cli/records/job_group.h"
 #include "cmd/cli/records/keep_progress.h"
 #include "cmd/cli/records/place_opt.h"
+#include "cmd/cli/records/run_line.h"
 #include "cmd/cli/records/walk.h"
 #include "cmd/cli/terminal/progress.h"
 #include "cmd/copy/copying.h"
 
+#include "base/clock.h"
 #include "base/units.h"
 #include "base/warning.h"
 #include "jq/jq_intent.h"
 #include "output/json_out.h"
 #include "output/print.h"
-#include "selector/jq_key.h"
 #include "transfer/dead_letter.h"
-#include "wire/crc32c.h"
 #include "wire/topic_name.h"
 
 #include <inttypes.h>
@@ -37,7 +37,7 @@ struct copy_args {
 	const char *dead_letter, *to_format, *max_memory;
 	bool exact_times;
 	int64_t max_messages, transaction_records, rate, dead_letter_limit;
-	bool follow, json, dry_run, to_origin, no_commit, force, keep_keys;
+	bool follow, json, dry_run, to_origin, no_commit, force, keep_keys, delete_keys, restarts;
 };
 
 struct copy {
@@ -103,6 +103,8 @@ static const struct opt copy_opts[] = {
 	 .help = "Fail if the hashes of a compacted target's keys exceed this size."},
 	{"keep-keys", OPT_FLAG, AT(keep_keys),
 	 .help = "From now on, leave the keys that stop passing in a compacted target."},
+	{"delete-keys", OPT_FLAG, AT(delete_keys),
+	 .help = "From now on, delete them, although the source is not compacted."},
 	{"force", OPT_FLAG, AT(force),
 	 .help = "Begin although the target would remove or alter records, or is compacted and has "
 		 "other writers."},
@@ -110,8 +112,8 @@ static const struct opt copy_opts[] = {
 	OPTS_DECODING,
 	{"offset", OPT_STRING, AT(offset), .arg = "offset", .brief = 'o',
 	 .complete = COMPLETE_WORDS, .words = "beginning end stored",
-	 .help = "The start position, as in kavka consumer; defaults to where the previous run "
-		 "stopped."},
+	 .help = "Where a new copy starts, as in kavka consumer. With stored, a changed command "
+		 "line continues where the previous run stopped."},
 	{"since", OPT_STRING, AT(since), .arg = "time",
 	 .summary = "Start at a time, such as 1h (ago)",
 	 .help = "Start at this time, such as 1h or 2026-08-01; short for --offset @TIME."},
@@ -127,6 +129,7 @@ static const struct opt copy_opts[] = {
 	 .complete = COMPLETE_GROUP, .summary = "The group that records the progress",
 	 .help = "The group whose offsets record the copy's progress; defaults to "
 		 "kavka-copy.FROM.TO."},
+	OPTS_RESTART,
 	{"keep-progress", OPT_STRING, AT(keep_progress), .arg = "duration",
 	 .help = "Keep the group's offsets for this long after the run; 0 leaves their expiry to "
 		 "the broker. Defaults to " KEEP_PROGRESS_DEFAULT "."},
@@ -162,11 +165,11 @@ static const struct opt_group copy_opt_groups[] = {
 	 "offset since until exact-times follow max-messages " SELECTION_OPT_NAMES},
 	{"Replay", "to-origin origins rate"},
 	{"Transformation", "pipe json format to-format partitioner dead-letter dead-letter-limit "
-			   "max-memory keep-keys"},
+			   "max-memory keep-keys delete-keys"},
 	{"Deserialization for filters and --pipe", DECODING_OPT_NAMES},
 	{"Target cluster", "to-bootstrap-server to-config to-profile"},
 	{"Progress and transactions",
-	 "group keep-progress no-commit transaction-records dry-run force"},
+	 "group restart keep-progress no-commit transaction-records dry-run force"},
 	{0},
 };
 
@@ -193,22 +196,26 @@ const struct command cmd_copy = {
 
 /* ---- Options --------------------------------------------------------------------------------- */
 
-/* Stored with the offsets. An exact range is read to the end of the log, so with another end its
- * start must apply again. */
-static uint32_t copy_start_id(const struct copy_args *args)
+static int copy_plan_restart(struct copy_options *o, struct err *err)
 {
-	const uint32_t sum = selection_hash_option("since", args->since) +
-			     selection_hash_option("offset", args->offset) +
-			     selection_hash_option("until", args->exact_times ? args->until : NULL);
-
-	return MAX(sum, UINT32_C(1));
+	if (o->until.kind == PLACE_NONE ||
+	    (o->until.kind == PLACE_TIME && o->until.value > clock_wall_ms()))
+		return err_set(err, E_USAGE,
+			       "--restart needs a run that ends: a supervisor would repeat it");
+	o->line.intent = JOB_RESTART;
+	if (o->offset.kind == PLACE_NONE)
+		o->offset.kind = PLACE_BEGINNING;
+	return 0;
 }
 
 static int copy_places(const struct copy_args *args, struct copy_options *o, struct err *err)
 {
 	if (o->offset.kind == PLACE_STORED && args->no_commit)
 		return err_set(err, E_USAGE, "--offset stored cannot be combined with --no-commit");
-	o->accepts_offsets = o->offset.kind == PLACE_STORED;
+	if (o->offset.kind == PLACE_STORED && args->restarts)
+		return err_set(err, E_USAGE, "--offset stored cannot be combined with --restart");
+	if (o->offset.kind == PLACE_STORED)
+		o->line.intent = JOB_STORED;
 	if (o->offset.kind == PLACE_STOP_TIME && !args->until)
 		o->until = o->offset;
 	if (o->offset.kind == PLACE_STOP_TIME || o->offset.kind == PLACE_STORED)
@@ -219,8 +226,13 @@ static int copy_places(const struct copy_args *args, struct copy_options *o, str
 		o->until.kind = PLACE_TIME;
 	if (o->until.kind == PLACE_NONE && !args->follow)
 		o->until.kind = PLACE_END;
-	if (o->offset.kind != PLACE_NONE)
-		o->start_id = copy_start_id(args);
+	if (o->offset.kind != PLACE_NONE) {
+		o->line.offset = args->offset;
+		o->line.since = args->since;
+		o->line.exact_until = args->exact_times ? args->until : NULL;
+	}
+	if (args->restarts && copy_plan_restart(o, err) < 0)
+		return E_USAGE;
 	if (args->exact_times && o->until.kind == PLACE_TIME && o->offset.kind == PLACE_NONE &&
 	    !args->no_commit)
 		return err_set(err, E_USAGE,
@@ -235,15 +247,25 @@ static int copy_places(const struct copy_args *args, struct copy_options *o, str
 	return 0;
 }
 
-/* Stored with the offsets, so it must not change between releases. */
-static uint32_t copy_filter_id(const struct copy *c, const char *jq, const char *pipe)
+static int copy_init_job(struct copy *c, struct err *err)
 {
-	const struct selection_args *s = &c->args->selection;
-	const bool names_unescaped = s->greps_unescaped && opt_given(c->run, "grep-unescaped");
-	const uint32_t sum = selection_hash(s, jq) + selection_hash_option("pipe", pipe) +
-			     selection_hash_option("grep-unescaped", names_unescaped ? "" : NULL);
+	const struct copy_args *args = c->args;
+	const struct selection_args *s = &args->selection;
+	struct copy_options *o = &c->options;
 
-	return sum == 0 ? 0 : sum % COPY_FILTER_ID_MAX + 1;
+	o->line.pipe = args->pipe;
+	job_line_init(&o->line, &c->run->arena);
+	if (args->pipe)
+		o->filters_values = args->json;
+	else
+		o->filters_values = s->grep || s->has_headers.count > 0 ||
+				    s->grep_headers.count > 0 ||
+				    (o->line.jq_can_drop && !selector_jq_reads_only_key(s->jq));
+	if (o->deletes_keys && !o->filters_values)
+		return err_set(
+			err, E_USAGE,
+			"--delete-keys needs a filter on values or headers, or --pipe --json");
+	return 0;
 }
 
 static int copy_init_decoding(struct copy *c, struct err *err)
@@ -312,12 +334,6 @@ static int copy_pipeline_options(const struct copy_args *args, struct copy_optio
 	o->dead_letter = args->dead_letter;
 	o->dead_letter_limit = args->dead_letter_limit;
 	o->compares_ids = !args->registry.ignores_registry && !args->force && !o->writes_text;
-	if (args->pipe)
-		o->filters_values = args->json;
-	else
-		o->filters_values = s->grep || s->has_headers.count > 0 ||
-				    s->grep_headers.count > 0 ||
-				    (s->jq && !jq_tests_only_key(s->jq));
 	return 0;
 }
 
@@ -333,20 +349,17 @@ static int copy_options(struct copy *c, struct err *err)
 		return err_set(err, E_USAGE, "a source topic is required");
 	/* A dead letter that fails again would be replayed forever. */
 	if (opt_conflict(run, "to-origin", "follow pipe", err) < 0 ||
-	    opt_conflict(run, "no-commit", "group to-origin", err) < 0 ||
+	    opt_conflict(run, "no-commit", "group to-origin restart", err) < 0 ||
+	    opt_conflict(run, "delete-keys", "keep-keys to-origin", err) < 0 ||
 	    opt_conflict(run, "partitioner", "to-origin", err) < 0 ||
 	    opt_conflict(run, "json", args->to_origin ? "output" : "", err) < 0)
 		return E_USAGE;
 	if (run->word_count != 2 && !(args->to_origin && run->word_count == 1))
 		return err_set(err, E_USAGE, "a source and a target topic are required");
-	if (args->group && commit_guard_check_id(args->group, err) < 0)
+	if (args->group && job_group_check_id(args->group, err) < 0)
 		return E_USAGE;
 	if (args->pipe && strict_shell_check("pipe", args->pipe, err) < 0)
 		return E_USAGE;
-
-	const char *jq = args->selection.jq;
-	const char *compact_jq = jq ? jq_without_blanks(&run->arena, jq) : NULL;
-
 	*o = (struct copy_options){
 		.from = run->words[0],
 		.to = args->to_origin ? "to-origin" : run->words[1],
@@ -359,10 +372,7 @@ static int copy_options(struct copy *c, struct err *err)
 			opt_given_count(run, "to-bootstrap-server to-config to-profile") == 0,
 		.follows = args->follow,
 		.is_dry = args->dry_run,
-		.selection_id = copy_filter_id(c, compact_jq, NULL),
-		.filter_id = copy_filter_id(c, compact_jq, args->pipe),
-		.verbatim_selection_id = copy_filter_id(c, jq, NULL),
-		.verbatim_filter_id = copy_filter_id(c, jq, args->pipe),
+		.line = job_line_of(&args->selection),
 		.records_max = args->max_messages,
 		.transaction_records = args->transaction_records,
 		.pipe = args->pipe,
@@ -370,6 +380,7 @@ static int copy_options(struct copy *c, struct err *err)
 		.is_guarded = true,
 		.forces = args->force,
 		.keeps_keys = args->keep_keys,
+		.deletes_keys = args->delete_keys,
 		.is_pipe_json = args->json,
 		.note = copy_note,
 		.error = copy_error,
@@ -552,6 +563,27 @@ static int copy_open(struct copy *c, struct err *err)
 	return err->code;
 }
 
+static void copy_advise_line(const struct copy *c, bool restarts)
+{
+	const struct run *run = c->run;
+	struct advice *line = advice_new(&c->run->arena, "copy %s", run->words[0]);
+
+	if (run->word_count > 1)
+		advice_add(line, "%s", run->words[1]);
+	advice_add(line, restarts ? "--restart" : "--offset stored");
+	run_line_add(line, run, c->args, restarts ? "follow" : "offset since");
+	run_line_print(run, &c->args->cluster, restarts ? "begin again" : "continue with this line",
+		       line);
+}
+
+static void copy_advise(const struct copy *c)
+{
+	/* An exact range has no position to continue at. */
+	if (!c->options.line.exact_until)
+		copy_advise_line(c, false);
+	copy_advise_line(c, true);
+}
+
 /* A signal must not interrupt a commit. */
 static enum signals_reaction copy_signalled(void *ctx, int number UNUSED)
 {
@@ -577,6 +609,8 @@ static int copy_until_done(struct copy *c)
 	keep_progress_report(c->run, &c->retention, rc < 0);
 	if (rc < 0)
 		code = help_failure(c->run, &err);
+	if (job_other_field(copying_verdict(c->copying)))
+		copy_advise(c);
 	if (rc < 0 ? copying_count(c->copying) > 0 : copying_is_partial(c->copying))
 		code = EXIT_PARTIAL;
 	copy_print(c);
@@ -590,7 +624,7 @@ static int copy_run(struct run *run, void *data)
 	int code;
 
 	if (copy_options(&c, &err) < 0 || copy_init_decoding(&c, &err) < 0 ||
-	    copy_open(&c, &err) < 0)
+	    copy_init_job(&c, &err) < 0 || copy_open(&c, &err) < 0)
 		code = err.code == E_USAGE ? help_usage(run, &err) : help_failure(run, &err);
 	else
 		code = copy_until_done(&c);

@@ -1,15 +1,17 @@
 /* Sends a source batch to its target: whole if no option needs its records, and else one record at
  * a time. A transaction may be committed between any two records. */
 #include "cmd/copy/copy_int.h"
-#include "cmd/copy/dry_run.h"
 
 #include "base/clock.h"
+#include "output/text_width.h"
 
 #include <inttypes.h>
 
 /* The delay that options.rate makes up for: timers are coarser than the gaps between records. */
 #define RATE_BURST_NS 20000000
 #define NS_PER_MS 1000000
+#define SHOWN_RESULTS_MAX 3
+#define SHOWN_COLUMNS_MAX 500
 
 /* `from` is as for placement_choose(). */
 static struct relay_target copy_target_of(const struct copying *c, const struct copy_part *from,
@@ -43,6 +45,17 @@ static int copy_check_sent(struct copying *c, const struct copy_part *part, int 
 	return rc;
 }
 
+/* Reading a target's keys takes any time, so no transaction may be open. */
+static int copy_load_keys(struct copying *c, struct copy_target *target, struct err *err)
+{
+	if (deletes_are_loaded(c, target) || c->options.is_dry)
+		return 0;
+
+	const int rc = c->dirty_count > 0 ? copying_commit(c, err) : 0;
+
+	return rc < 0 ? rc : deletes_load(c, target, err);
+}
+
 /* `original` is the record that `record` was made of. */
 static int copy_send(struct copying *c, const struct copy_part *part, const struct batch *batch,
 		     const struct record *original, struct record record, struct err *err)
@@ -57,8 +70,8 @@ static int copy_send(struct copying *c, const struct copy_part *part, const stru
 	if (record.value.data) {
 		rc = deletes_note_value(c, target, to.partition, record.key, err);
 	} else if (deletes_apply(c, target)) {
-		rc = deletes_take_key(c, target, to.partition, record.key, err);
-		if (rc == 0)
+		rc = copy_load_keys(c, target, err);
+		if (rc == 0 && !deletes_take_key(target, to.partition, record.key))
 			return 0;
 	}
 	if (rc < 0)
@@ -184,8 +197,41 @@ static int copy_select(struct copying *c, const struct copy_part *part,
 			       "--jq gives %d records with one key, and %.*s is compacted, so it "
 			       "would keep only the last; set cleanup.policy=delete there",
 			       count, STR(target->name));
-	c->has_filtered |= count == 0;
 	return count;
+}
+
+static struct str copy_shown_value(struct copying *c, const struct record_view *v)
+{
+	struct serde *serde = c->options.decoding->formatter.serde;
+	const struct slice bytes = v->record->value;
+	struct serde_text decoded;
+	struct err ignored = {0};
+
+	if (!bytes.data)
+		return STR_LIT("null");
+	if (v->value_form == VALUE_STORED && serde_has(serde, SERDE_VALUE) &&
+	    serde_decode(serde, SERDE_VALUE, v->topic, v->record, &decoded, &ignored) == 0)
+		return decoded.text;
+	return (struct str){(const char *)bytes.data, bytes.len};
+}
+
+/* A dry run shows the first few results that would be written. */
+static void copy_show(struct copying *c, const struct record_view *results, int count)
+{
+	if (!copying_selects(c) && !c->options.writes_text)
+		return;
+	for (int i = 0; i < count && c->shown_count < SHOWN_RESULTS_MAX; i++) {
+		const struct record_view *v = &results[i];
+		struct out text;
+
+		c->shown_count++;
+		out_init(&text, SIZE_MAX / 2);
+		text_width_fit(&text, copy_shown_value(c, v), SHOWN_COLUMNS_MAX, STR_LIT("..."));
+		copying_note(c, "%.*s-%d: offset %" PRId64 ": would write %.*s", STR(v->topic),
+			     v->partition, v->record->offset, (int)text.len,
+			     (const char *)text.data);
+		out_fini(&text);
+	}
 }
 
 /* 0, an error, or 1: nothing of the record was sent, and copying_may_take() has become false. */
@@ -239,7 +285,7 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct b
 		if (rc < 0)
 			return copy_reject(c, part, r, rc == E_MALFORMED, err);
 		if (c->options.is_dry)
-			dry_run_show(c, results, count);
+			copy_show(c, results, count);
 		for (int i = 0; rc == 0 && i < count; i++)
 			rc = to_origin ? origin_send(c, &replay, &records[i], err)
 				       : copy_send(c, part, batch, r, records[i], err);
@@ -255,7 +301,7 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct b
 /* Whether one batch may outlast the transaction. */
 static bool copy_may_be_slow(const struct copying *c)
 {
-	return c->options.selection_id != 0 || c->options.rate > 0 || c->options.to_origin;
+	return copying_selects(c) || c->options.rate > 0 || c->options.to_origin;
 }
 
 static int copy_records(struct copying *c, struct copy_part *part, const struct reading *b,
@@ -263,8 +309,13 @@ static int copy_records(struct copying *c, struct copy_part *part, const struct 
 {
 	struct record_iter it;
 	struct record r;
-	int rc = relay_open(&c->relay, &b->batch, &it, err);
+	int rc = 0;
 
+	/* The command's output, which shows whether they are needed, is sent in a transaction. */
+	if (c->options.pipe && deletes_apply(c, part->topic->target))
+		rc = copy_load_keys(c, part->topic->target, err);
+	if (rc == 0)
+		rc = relay_open(&c->relay, &b->batch, &it, err);
 	while (rc == 0 && copying_may_take(c, part)) {
 		rc = relay_next(&it, &r, err);
 		if (rc <= 0)
@@ -291,7 +342,7 @@ static int copy_records(struct copying *c, struct copy_part *part, const struct 
 			history_set(
 				c, part,
 				(struct last_record){r.offset, r.offset + 1, record_digest_of(&r)});
-		checkpoint_advance(c, part, MIN(r.offset + 1, part->end_offset), b->leader_epoch);
+		part_advance(c, part, MIN(r.offset + 1, part->end_offset), b->leader_epoch);
 		if (++c->record_count >= c->options.transaction_records || is_suspect ||
 		    piping_is_full(&c->input) ||
 		    (copy_may_be_slow(c) && clock_mono_ms() >= c->commit_ms)) {
@@ -345,7 +396,7 @@ static int copy_whole(struct copying *c, struct copy_part *part, const struct re
 	c->printed_count += batch->record_count;
 	c->record_count += batch->record_count;
 	history_take_batch(c, part, batch);
-	checkpoint_advance(c, part, b->end_offset, b->leader_epoch);
+	part_advance(c, part, b->end_offset, b->leader_epoch);
 	return c->record_count >= c->options.transaction_records ? copying_commit(c, err) : 0;
 }
 
@@ -372,6 +423,6 @@ int copy_batch(struct copying *c, const struct reading *b, struct err *err)
 	/* Over markers, aborted records and what compaction has removed. */
 	end_offset = MIN(b->end_offset, part->end_offset);
 	if (rc == 0 && copying_may_take(c, part) && end_offset != part->next_offset)
-		checkpoint_advance(c, part, end_offset, b->leader_epoch);
+		part_advance(c, part, end_offset, b->leader_epoch);
 	return rc;
 }

@@ -1,25 +1,28 @@
 /* Inside `copy`. The planner, the reader, the data path, the creation of targets and the retry
- * rule are lib/transfer's.
+ * rule are lib/transfer's, and the job's record and decisions are lib/job's. A file calls only
+ * those below it:
  *
- *	copying.c	sessions: joining the group, committing, recovering from failures
- *	copy_batch.c	selecting and sending the records of a batch
- *	placement.c	choosing their target partitions
- *	plan.c		which topics are copied to which, from where to where
- *	targets.c	the configs of new target topics, and checks of existing ones
- *	checkpoint.c	the committed offsets: reading, validating and writing them
- *	resume.c	admitting a run, given those offsets and its targets
- *	history.c	source logs that were rolled back
- *	emptied.c	targets whose records were deleted
- *	tombstones.c	tombstones that may have expired before they were copied
- *	outcome.c	topics that fail or stay incomplete while the others go on
- *	ids.c		the schemas and schema ids of what is written
- *	subjects.c	the subjects of new targets
+ *	copying.c	sessions: joining the group, recovering from failures
+ *	fence.c		aborting the transactions of killed runs
  *	dry_run.c	the records of a dry run
+ *	copy_batch.c	selecting and sending the records of a batch
+ *	checkpoint.c	positioning partitions, and committing
+ *	admission.c	admitting a plan, given the offsets and the targets
+ *	offsets.c	reading the committed offsets, and choosing the group
+ *	plan.c		which topics are copied to which, from where to where
+ *	history.c	source logs that were rolled back
+ *	piping.c	passing records through a command
+ *	placement.c	choosing target partitions
+ *	subjects.c	the subjects of new targets
  *	deletes.c	deleting the keys that no longer pass a filter
+ *	ids.c		the schemas and schema ids of what is written
  *	letters.c	dead letters
  *	origin.c	routing dead letters to the topics that their headers name
  *	originals.c	fetching the records that the dead letters of share groups refer to
- *	piping.c	passing records through a command */
+ *	targets.c	the configs of new target topics, and checks of existing ones
+ *	tombstones.c	tombstones that may have expired before they were copied
+ *	outcome.c	topics that fail or stay incomplete while the others go on
+ *	state.c		the run's topics, positions and transaction */
 #ifndef KAVKA_CMD_COPY_INT_H
 #define KAVKA_CMD_COPY_INT_H
 
@@ -40,40 +43,6 @@
 #define COPY_NO_END INT64_MAX
 /* A commit is due so long after a transaction has begun, or else after the first record. */
 #define COMMIT_MS 1000
-
-/* How the records of a source topic are placed in its target; each level includes the one before.
- */
-enum copy_layout {
-	LAYOUT_BY_KEY,
-	LAYOUT_KEPT,     /* in the partition of the same index, if there is one */
-	LAYOUT_MIRRORED, /* the target was created for this source alone, and grows with it */
-};
-
-/* Whose schemas a job writes. */
-enum copy_ids {
-	IDS_KEPT,
-	IDS_SUBJECT, /* the results of --jq and --pipe follow the target's subject */
-	IDS_TARGET,  /* that too, and all records get the ids of the target's registry */
-};
-
-/* Whether a filter on values deletes keys from a compacted target: see deletes.c. */
-enum key_rule {
-	KEYS_UNDECIDED,
-	KEYS_OWN,
-	KEYS_CHANGED, /* by the command: a dropped record does not show its key in the target */
-	KEYS_SHARED,
-};
-
-/* What a committed offset records of its job: see history.c. Zero if a field is absent. */
-struct job_fields {
-	uint32_t filter_id, start_id;
-	enum key_partitioner partitioner;
-	enum copy_ids ids;
-	enum key_rule key_rule;
-	uint32_t deleter_id;  /* with KEYS_OWN: options.filter_id, even if it has dropped nothing */
-	bool owns_subject[2]; /* by enum serde_part */
-	bool is_reset;
-};
 
 /* The hashes of a target's keys. */
 struct held_keys {
@@ -116,17 +85,16 @@ struct copy_target {
 	bool cannot_grow;        /* the cluster has refused to add partitions */
 	bool is_inspected;       /* `had_records` is known */
 	bool had_records;        /* when this run first saw the topic of this id */
-	bool is_emptied;         /* then it had deleted all of them; until that is examined */
-	int64_t end_offset_sum;  /* of its partitions, then */
+	bool is_emptied;         /* then it had deleted all of them */
 	bool is_compacted;       /* as far as it is known */
 	bool hides_configs;      /* by ACLs */
 	struct retention_check expiry;
 	bool is_wanted; /* origin.c has the client keep its metadata */
 	bool is_restart_noted;
-	bool is_judged;                   /* by resume_decide_keys() */
+	bool is_judged;                   /* by admission.c */
 	enum key_partitioner partitioner; /* recalled or inferred; none: not yet */
 	bool owns_subject[2];             /* by enum serde_part: see schema/recoder.h */
-	enum key_rule key_rule;
+	enum job_keys key_rule;
 	struct held_keys keys;
 };
 
@@ -160,6 +128,7 @@ struct copy_part {
 	bool is_assigned;
 	bool is_positioned; /* at the committed offset or later; until then it is paused */
 	bool is_done;       /* `end_offset` is reached */
+	bool is_new;        /* see struct job */
 	bool is_dirty;      /* `next_offset` is not committed */
 	int64_t next_offset;
 	int32_t next_epoch;     /* leader epoch of the offset before it, or a later one; -1 */
@@ -167,21 +136,18 @@ struct copy_part {
 	int64_t scanned_offset; /* where the last look-ahead ended: see origin.c */
 
 	/* see history.c */
-	struct last_record committed_last; /* of the offset that was last fetched */
-	struct job_fields committed;       /* likewise */
-	bool has_offset;                   /* likewise */
-	struct last_record last;           /* before `next_offset`, unless `held` has it */
-	struct batch held;                 /* owns its data; only while the partition is dirty */
+	struct last_record last; /* before `next_offset`, unless `held` has it */
+	struct batch held;       /* owns its data; only while the partition is dirty */
 
 	/* see tombstones.c; times are by the wall clock */
 	int64_t mark_offset, mark_ms;
 	int64_t caught_up_ms;
-	int64_t committed_caught_up_ms; /* of the offset that was last fetched; 0: none */
 };
 
 /* Of one source topic. */
 struct tombstones {
-	bool can_expire;   /* the topic is known to be compacted */
+	bool is_compacted; /* as far as it is known */
+	bool can_expire;
 	int64_t window_ms; /* its delete.retention.ms */
 	int64_t listed_ms; /* when its marks were last renewed */
 	int64_t reported_late_ms;
@@ -191,22 +157,21 @@ struct copy_topic {
 	struct map_node node;
 	struct str name;
 	struct uuid id;
-	struct str origin; /* in this session: see topic_identity() */
 	struct copy_target *target;
-	struct str stamp;         /* identifies its offsets: see checkpoint.c */
-	struct str kept_metadata; /* the newest of its partitions' `kept` */
-	enum copy_layout layout;
+	struct job_line line;       /* options.line, with this session's source and target */
+	enum job_standing progress; /* the best of its offsets, at the last plan */
+	const struct stored_offset *stored; /* that offset, within plan_admit() */
+	struct str start;                   /* the job's, if the line has none */
+	struct str kept_metadata;           /* the newest of its partitions' `kept` */
+	enum job_layout layout;
 	struct copy_part *parts;
 	int32_t part_count;
-	bool is_planned;         /* in this session */
-	bool is_model;           /* this run has derived the configs of a shared target from it */
-	bool is_compared;        /* its configs with those of the target */
-	bool hides_configs;      /* by ACLs */
-	bool is_lineage_checked; /* see part_check_restored() */
-	bool has_progress;       /* the group has offsets that count for this target */
-	bool was_filtered;       /* they name a filter */
-	bool is_unverified;      /* see history.c */
-	bool is_restart_noted, is_adoption_noted, is_gap_noted, is_seek_noted;
+	bool is_planned;    /* in this session */
+	bool is_model;      /* this run has derived the configs of a shared target from it */
+	bool is_compared;   /* its configs with those of the target */
+	bool hides_configs; /* by ACLs */
+	bool is_unverified; /* see history.c */
+	bool is_gap_noted;
 	int64_t copied_count;
 	struct copy_route *routes;
 	struct tombstones tombstones;
@@ -233,13 +198,18 @@ struct originals {
 	size_t count;
 };
 
-/* What the first plan has found in the group's offsets. */
-struct resume {
-	bool is_inspected;
-	bool has_progress, has_other_filter, has_same_start;
-	bool has_bare_offset; /* one that counts without a stamp, and so records no decisions */
-	bool skips_rivals;    /* some groups are unavailable, and the run is forced */
-	int64_t repeated_count;
+/* A committed offset of a partition in the plan. Borrows from the arena of offsets_read(). */
+struct stored_offset {
+	struct copy_part *part;
+	struct position at;
+	struct job job;
+	enum job_standing standing;
+	struct last_record last; /* zero unless it describes this offset */
+};
+
+struct stored_offsets {
+	struct stored_offset *items;
+	size_t count;
 };
 
 struct copying {
@@ -264,9 +234,7 @@ struct copying {
 	bool is_until_future; /* options.until is a time that had not come when it was planned */
 	bool is_stopping;
 	bool is_transactional_id_checked;
-	bool has_filtered;      /* its selection has dropped a record */
-	bool has_pipe_filtered; /* its command has printed fewer records than it read */
-	bool must_fence;        /* an earlier session may have left a transaction open */
+	bool must_fence; /* an earlier session may have left a transaction open */
 	int64_t copied_count;
 	int64_t written_count; /* committed `printed_count` */
 	int64_t doubt_count;   /* the same, of the last commit whose outcome is unknown */
@@ -276,8 +244,9 @@ struct copying {
 	struct relay history_relay; /* a commit may come while `relay` has a batch open */
 	size_t held_bytes;
 
-	struct resume resume;
-	enum copy_ids ids;
+	bool is_admitted;
+	enum job_verdict refusal; /* JOB_START: none */
+	enum job_ids ids;
 	size_t key_bytes; /* of all held_keys */
 	struct letters letters;
 	int shown_count;           /* results of a dry run */
@@ -294,8 +263,7 @@ struct copying {
 	/* of the session */
 	struct arena session_arena;
 	struct str target_cluster_id;
-	struct group_view *groups; /* with their offsets; NULL: not read */
-	size_t group_count;
+	struct admin_batch fencing;
 	struct copy_topic **plan; /* sorted by name */
 	size_t plan_count;
 	size_t left_count; /* partitions that are not done */
@@ -329,17 +297,53 @@ struct copying {
 
 enum commit_outcome { COMMIT_DONE, COMMIT_FAILED, COMMIT_UNKNOWN };
 
-/* copying.c */
+/* Whether the run has a filter or --jq. */
+static inline bool copying_selects(const struct copying *c)
+{
+	return c->options.decoding && c->options.decoding->selector;
+}
+
+static inline bool target_has_records(const struct copy_target *target)
+{
+	return target->had_records && !target->is_emptied;
+}
+
+/* Whether the job has passed no record of the partition. */
+static inline bool offset_is_new(const struct stored_offset *o)
+{
+	return o->standing == STANDING_ABSENT || (o->job.is_new && !o->job.is_reset);
+}
+
+/* Whether the partition continues at this offset. */
+static inline bool offset_resumes(const struct stored_offset *o)
+{
+	return o->standing >= STANDING_ADOPTED && !o->part->must_seek && !o->part->is_truncated;
+}
+
+/* state.c */
 void copying_note(const struct copying *c, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Ends the session from a callback: the wait under way returns E_INTERRUPTED. */
 void copying_fail(struct copying *c, int code, const char *fmt, ...) PRINTF_LIKE(3, 4);
 /* Before anything is sent: opens a transaction if there is to be one. */
 MUST_USE int copying_begin(struct copying *c, struct err *err);
-/* Commits what was sent together with its offsets. Waits. */
-MUST_USE int copying_commit(struct copying *c, struct err *err);
 /* Whether options.records_max is reached. */
 bool copying_is_full(const struct copying *c);
 bool copying_may_take(const struct copying *c, const struct copy_part *part);
+/* NULL: not known. */
+struct copy_topic *plan_topic(const struct copying *c, struct str name);
+/* NULL: not in the plan. */
+struct copy_part *plan_part(const struct copying *c, struct str topic, int32_t index);
+/* Adds it if it is new. */
+struct copy_target *plan_target(struct copying *c, struct str name);
+/* Sets the offset to commit. */
+void part_move(struct copying *c, struct copy_part *part, int64_t offset, int32_t leader_epoch);
+/* Everything below `offset` is sent or filtered out. */
+void part_advance(struct copying *c, struct copy_part *part, int64_t offset, int32_t leader_epoch);
+/* The session reads no more of the partition. */
+void part_end(struct copying *c, struct copy_part *part);
+
+/* fence.c: for each assignment, within a cluster. Does not wait. */
+void fence_start(struct copying *c);
 
 /* copy_batch.c */
 /* Unless it fails or the run is to end, the whole batch is taken: the consumer is past it. */
@@ -350,10 +354,10 @@ void copy_note_jump(struct copying *c, struct copy_part *part, const struct read
 void copy_delivered(void *ctx, const struct producer_report *report);
 
 /* placement.c */
-/* After checkpoint_recall(): chooses the partitioner of each target that has none. Waits. */
+/* After plan_admit(): chooses the partitioner of each target that has none. Waits. */
 MUST_USE int placement_plan(struct copying *c, struct err *err);
-/* For each partition with an offset of this copy. */
-void placement_recall(const struct copy_part *part);
+/* For each offset of this copy, with the partitioner that it names. */
+void placement_recall(struct copy_topic *t, enum key_partitioner named);
 /* The partitioner for this target; none: the producer's. */
 enum key_partitioner placement_partitioner(const struct copying *c, const struct copy_target *to);
 bool placement_keeps_partition(const struct copy_part *part);
@@ -367,20 +371,16 @@ MUST_USE int plan_init(struct copying *c, struct err *err);
 void plan_fini(struct copying *c);
 /* Fills c->plan from the clusters' present state, and creates the targets that are missing. */
 MUST_USE int plan_make(struct copying *c, struct err *err);
-/* After checkpoint_recall(): adds partitions to the targets whose sources have grown. */
+/* After plan_admit(): adds partitions to the targets whose sources have grown. */
 MUST_USE int plan_grow_targets(struct copying *c, struct err *err);
 /* Lists the high watermark again where these committed offsets lie beyond it, and where another run
  * has yet to reach the end. Sets c->is_outdated if a partition was truncated. Searches an end time
  * again from the offsets that have passed its record. */
-MUST_USE int plan_update_ends(struct copying *c, const struct position *offsets, size_t count,
+MUST_USE int plan_update_ends(struct copying *c, const struct stored_offsets *offsets,
 			      struct err *err);
 /* Between these two, a change of the metadata fails the session or sets c->is_outdated. */
 void plan_watch(struct copying *c);
 void plan_unwatch(struct copying *c);
-/* Adds it if it is new. */
-struct copy_target *plan_target(struct copying *c, struct str name);
-/* NULL: not in the plan. */
-struct copy_part *plan_part(const struct copying *c, struct str topic, int32_t index);
 
 /* targets.c: creates the target of each of these topics; no two have the same. */
 MUST_USE int targets_create_missing(struct copying *c, struct copy_topic *const *topics,
@@ -392,67 +392,46 @@ MUST_USE int targets_compare_configs(struct copying *c, struct err *err);
 MUST_USE int targets_check_conflicts(struct copying *c, bool is_first_plan, struct err *err);
 /* Reports if the target's retention has already passed for a record of this timestamp. */
 void targets_note_expiry(struct copy_target *target, int64_t timestamp);
-/* Under options.avoids_group, before checkpoint_recall(): warns of targets that are not empty. */
+/* Under options.avoids_group, before plan_admit(): warns of targets that are not empty. */
 void targets_report_contents(const struct copying *c);
 /* Gives each topic's target as many partitions as the topic has, or sets its `cannot_grow`. */
 MUST_USE int targets_try_grow(struct copying *c, struct copy_topic *const *topics, size_t count,
 			      struct err *err);
 
-/* checkpoint.c */
-/* Names the group. */
-void checkpoint_init(struct copying *c);
+/* offsets.c */
+void offsets_name_group(struct copying *c);
 /* After plan_make(): changes to another group if the default one is another target cluster's. */
-MUST_USE int checkpoint_choose_group(struct copying *c, struct err *err);
-/* After checkpoint_choose_group(): raises the topics' layouts to those of their offsets, and
- * reports the targets that have lost what these offsets count as copied. Fails a topic that would
- * start over into a restored or migrated target. Ends with resume_admit(). */
-MUST_USE int checkpoint_recall(struct copying *c, struct err *err);
-void checkpoint_stamp(struct copying *c, struct copy_topic *t);
-/* The groups of other jobs that write to a target; null: none. */
-struct rivals {
-	struct str any;
-	struct str deleter; /* one with KEYS_OWN, and another source or filter */
-};
-/* Searches the groups of the source cluster that ACLs show. Fails if some are unavailable. */
-MUST_USE int checkpoint_find_rivals(struct copying *c, const struct copy_topic *t,
-				    struct rivals *out, struct err *err);
+MUST_USE int offsets_choose_group(struct copying *c, struct err *err);
+/* For a member of a group that had no offsets. 1: it may go on, 0: not yet, or an error. */
+MUST_USE int offsets_claim_group(struct copying *c, struct err *err);
+/* Gives the offsets in any order, and none after an error. Without `wanted`: the latest of all
+ * partitions in the plan. Otherwise one has an `error` while its transaction is undecided. */
+MUST_USE int offsets_read(struct copying *c, struct str group, const struct position *wanted,
+			  size_t count, struct arena *arena, struct stored_offsets *out,
+			  struct err *err);
+/* Those that the offset and its target determine. */
+struct job_facts offset_facts(const struct stored_offset *o);
+/* Takes over the layout and the schemas that an offset of this job records. */
+void offset_adopt(struct copying *c, const struct stored_offset *o);
+
+/* admission.c: after offsets_choose_group(), refuses the plan or makes the job's decisions. Fails a
+ * topic that would start over into a restored or migrated target. */
+MUST_USE int plan_admit(struct copying *c, struct err *err);
+
+/* checkpoint.c */
 /* Instead of a session: counts as copied the offsets that a run would read. With options.to_origin
  * it positions the partitions instead, for the caller to read them. */
 MUST_USE int checkpoint_preview(struct copying *c, struct err *err);
-/* Whether the partition continues at this committed offset. */
-bool checkpoint_resumes_at(const struct copying *c, const struct copy_part *part,
-			   const struct position *at);
 /* Positions the partitions that were assigned, and finds out which ones other runs have finished.
  * What it leaves dirty must be committed before the next record is sent. */
 MUST_USE int checkpoint_load(struct copying *c, struct err *err);
 /* Reports if the log no longer starts at or before `offset`, where the copy is to continue. */
 void checkpoint_note_gap(struct copying *c, struct copy_part *part, int64_t offset,
 			 int64_t log_start_offset);
-/* Everything below `offset` is sent or filtered out. */
-void checkpoint_advance(struct copying *c, struct copy_part *part, int64_t offset,
-			int32_t leader_epoch);
-/* The session reads no more of the partition. */
-void checkpoint_end_part(struct copying *c, struct copy_part *part);
-/* Commits the dirty partitions: as part of the transaction, if one is open. */
-MUST_USE int checkpoint_write(struct copying *c, struct err *err);
+/* Commits what was sent together with its offsets. Waits. */
+MUST_USE int copying_commit(struct copying *c, struct err *err);
 /* Nothing is dirty afterwards. */
 void checkpoint_finish(struct copying *c, enum commit_outcome outcome);
-
-/* resume.c */
-/* The filter to commit with the offset; 0: none. */
-uint32_t resume_filter_id(const struct copying *c, const struct copy_part *part);
-/* Adopts the decisions in a fetched offset of this job. Its own start does not apply again. */
-void resume_recall(struct copying *c, struct copy_part *part);
-/* For each partition with an offset that counts, before resume_admit(). */
-void resume_inspect(struct copying *c, const struct copy_part *part, int64_t committed_offset);
-/* For each plan: refuses it, or makes the decisions that the job has yet to make. */
-MUST_USE int resume_admit(struct copying *c, struct err *err);
-/* Another run has the partition, so options.offset does not apply to it. */
-void resume_give_up_seek(struct copy_part *part);
-
-/* emptied.c: `at` is the committed offset at which the partition resumes. */
-MUST_USE int emptied_check(struct copying *c, const struct copy_part *part,
-			   const struct position *at, struct err *err);
 
 /* ids.c */
 struct conversion {
@@ -465,7 +444,7 @@ struct conversion {
 };
 
 /* Sets c->ids for a new job, or checks that the run can continue with them. */
-MUST_USE int ids_decide(struct copying *c, struct err *err);
+MUST_USE int ids_decide(struct copying *c, enum job_standing progress, struct err *err);
 /* Whether no record of the batch needs another id. Uses c->relay. */
 bool ids_keep_batch(struct copying *c, const struct batch *batch);
 /* Whether filters and commands see another form of the part than its bytes. */
@@ -483,9 +462,11 @@ bool deletes_apply(const struct copying *c, const struct copy_target *to);
 /* For each value that is sent. `partition` is from placement_choose(). */
 MUST_USE int deletes_note_value(struct copying *c, struct copy_target *to, int32_t partition,
 				struct slice key, struct err *err);
-/* 1: the target holds the key, and the caller sends a tombstone. 0, or an error. May wait. */
-MUST_USE int deletes_take_key(struct copying *c, struct copy_target *to, int32_t partition,
-			      struct slice key, struct err *err);
+bool deletes_are_loaded(const struct copying *c, const struct copy_target *to);
+/* Reads the target's keys, and waits. Everything that was sent must be committed. */
+MUST_USE int deletes_load(struct copying *c, struct copy_target *to, struct err *err);
+/* Once they are loaded: whether the target holds the key. The caller then sends a tombstone. */
+bool deletes_take_key(struct copy_target *to, int32_t partition, struct slice key);
 /* At the end of a session. */
 void deletes_forget(struct copying *c);
 
@@ -507,12 +488,10 @@ struct record record_dup(struct arena *arena, const struct record *r);
 /* These note the last record that was read. */
 void history_set(struct copying *c, struct copy_part *part, struct last_record last);
 void history_take_batch(struct copying *c, struct copy_part *part, const struct batch *batch);
-/* The fields of the metadata for `next_offset`; may be empty. */
-const char *history_format(struct copying *c, struct copy_part *part, struct arena *arena);
-/* Moves them from at->metadata to the partition's `committed` members. */
-void history_parse(struct copy_part *part, struct position *at);
+/* That record, to commit with `next_offset`. */
+struct job_last history_last(struct copying *c, struct copy_part *part);
 /* Sets `is_truncated` of the partitions that have other records before these offsets. */
-MUST_USE int history_check(struct copying *c, const struct position *offsets, size_t count,
+MUST_USE int history_check(struct copying *c, const struct stored_offsets *offsets,
 			   struct err *err);
 
 /* tombstones.c */
@@ -523,8 +502,8 @@ void tombstones_plan(struct copying *c, int64_t listed_ms);
 MUST_USE int tombstones_renew_marks(struct copying *c, struct err *err);
 /* The time to commit with `next_offset`; 0: none. */
 int64_t tombstones_caught_up_ms(struct copy_part *part);
-/* `resumes`: at the offset that was last fetched. */
-void tombstones_position(struct copy_part *part, bool resumes);
+/* `committed_ms` is that of the offset at which it resumes, or 0. */
+void tombstones_position(struct copy_part *part, int64_t committed_ms);
 /* Before a batch in or before which compaction has removed offsets. */
 void tombstones_pass_gap(struct copying *c, struct copy_part *part);
 

@@ -21,12 +21,13 @@
 #include "client/guard/guard.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
+#include <strings.h>
 #include <unistd.h>
 
 /* How often committed offsets are read while they are undecided, or other members'. */
 #define LOAD_MS 500
+/* How long a killed run keeps its partitions. This was Java's default before Kafka 3.0. */
+#define SESSION_TIMEOUT_MS "10000"
 
 enum step { STEP_AGAIN, STEP_DONE, STEP_REPLAN };
 
@@ -44,6 +45,13 @@ static int config_set_all(struct client_config *config, const char *const (*pair
 	return rc;
 }
 
+static bool config_leaves_session(const struct client_config *config)
+{
+	return !client_config_is_set(config, CC_SESSION_TIMEOUT_MS) &&
+	       !client_config_is_set(config, CC_HEARTBEAT_INTERVAL_MS) &&
+	       strcasecmp(client_config_str(config, CC_GROUP_PROTOCOL), "consumer") != 0;
+}
+
 static int copying_configure(struct copying *c, struct client_config *source,
 			     struct client_config *target, struct err *err)
 {
@@ -55,6 +63,8 @@ static int copying_configure(struct copying *c, struct client_config *source,
 
 	if (rc == 0 && !c->options.avoids_group)
 		rc = client_config_set(source, "group.id", c->group.data, err);
+	if (rc == 0 && c->options.is_guarded && config_leaves_session(source))
+		rc = client_config_set(source, "session.timeout.ms", SESSION_TIMEOUT_MS, err);
 	if (!c->options.group)
 		client_config_mark_default(source, CC_GROUP_ID);
 	if (rc == 0)
@@ -86,7 +96,7 @@ int copying_new(struct copying **out, const struct copy_options *options,
 	relay_init(&c->history_relay);
 	origin_init(c);
 	c->retry.is_endless = options->follows && !options->is_dry;
-	checkpoint_init(c);
+	offsets_name_group(c);
 	rc = plan_init(c, err);
 	if (rc == 0)
 		rc = copying_configure(c, source, target, err);
@@ -152,7 +162,8 @@ static int copying_announce(struct copying *c, struct err *err)
 	int rc = guard_announce(c->target.client, "produce records", false, err);
 
 	if (rc == 0 && !c->options.avoids_group)
-		rc = guard_announce(c->source.client, commits, c->options.group != NULL, err);
+		rc = guard_announce(c->source.client, commits,
+				    c->options.group || c->options.line.intent == JOB_RESTART, err);
 	return rc;
 }
 
@@ -196,6 +207,11 @@ struct client *copying_target_client(struct copying *c)
 struct client *copying_client(struct copying *c)
 {
 	return c->source.client;
+}
+
+enum job_verdict copying_verdict(const struct copying *c)
+{
+	return c->refusal;
 }
 
 int64_t copying_count(const struct copying *c)
@@ -267,31 +283,6 @@ void copying_each_topic(const struct copying *c,
 						.error = "the topic does not exist"});
 }
 
-void copying_note(const struct copying *c, const char *fmt, ...)
-{
-	char text[2 * ERR_TEXT_MAX];
-	va_list args;
-
-	va_start(args, fmt);
-	vsnprintf(text, sizeof(text), fmt, args);
-	va_end(args);
-	c->options.note(c->options.ctx, text);
-}
-
-void copying_fail(struct copying *c, int code, const char *fmt, ...)
-{
-	va_list args;
-
-	if (c->failure.code)
-		return;
-	c->failure.code = code;
-	va_start(args, fmt);
-	vsnprintf(c->failure.text, sizeof(c->failure.text), fmt, args);
-	va_end(args);
-	client_interrupt(c->source.client);
-	client_interrupt(c->target.client);
-}
-
 /* ---- The group ------------------------------------------------------------------------------- */
 
 static struct copying *copying_of(struct reader *reader)
@@ -315,6 +306,8 @@ static void group_assigned(void *ctx, const struct position *parts, size_t count
 	c->assigned_count += count;
 	c->assignment_number++;
 	c->load_ms = 0;
+	if (c->options.is_one_cluster)
+		fence_start(c);
 	consumer_wake(c->reader.consumer);
 }
 
@@ -395,7 +388,9 @@ static int group_bypass(struct copying *c, struct span *spans, size_t count, str
 
 static int group_join(struct copying *c, struct err *err)
 {
-	static const struct consumer_options group = {
+	const struct consumer_options group = {
+		/* Reading a target's keys takes any time. */
+		.ignores_poll_interval = c->options.filters_values,
 		.assigned = group_assigned,
 		.revoked = group_revoked,
 		.delays_rebalance = group_delays_rebalance,
@@ -471,55 +466,6 @@ static int transactional_id_choose(struct copying *c, struct err *err)
 	return MIN(rc, 0);
 }
 
-int copying_begin(struct copying *c, struct err *err)
-{
-	if (c->options.is_one_cluster && !c->in_transaction) {
-		int rc = producer_begin(c->producer, err);
-
-		if (rc < 0)
-			return rc;
-		c->in_transaction = true;
-		c->commit_ms = clock_mono_ms() + COMMIT_MS;
-	}
-	return c->failure.code ? E_INTERRUPTED : 0;
-}
-
-int copying_commit(struct copying *c, struct err *err)
-{
-	int rc = c->options.pipe ? piping_run(c, err) : 0;
-
-	if (c->options.is_dry) {
-		checkpoint_finish(c, COMMIT_DONE);
-		return 0;
-	}
-	if (rc == 0)
-		rc = letters_send(c, err);
-	if (rc == 0)
-		rc = producer_flush(c->producer, -1, err);
-	if (rc == 0 && !c->options.avoids_group)
-		rc = checkpoint_write(c, err);
-	if (rc == 0 && c->in_transaction)
-		rc = producer_commit(c->producer, err);
-	if (rc < 0)
-		return rc;
-	c->in_transaction = false;
-	if (c->record_count > 0)
-		retry_note_progress(&c->retry);
-	checkpoint_finish(c, COMMIT_DONE);
-	return 0;
-}
-
-bool copying_is_full(const struct copying *c)
-{
-	return c->options.records_max >= 0 &&
-	       c->copied_count + c->taken_count >= c->options.records_max;
-}
-
-bool copying_may_take(const struct copying *c, const struct copy_part *part)
-{
-	return !part->is_done && !c->failure.code && !c->is_stopping && !copying_is_full(c);
-}
-
 /* ---- Sessions -------------------------------------------------------------------------------- */
 
 static enum step session_next(const struct copying *c)
@@ -546,8 +492,8 @@ static void session_pass_gaps(struct copying *c)
 		if (reader_catch_up(&c->reader, part->span, &r))
 			copy_note_jump(c, part, &r);
 		if (span->offset != part->next_offset || span->offset == part->end_offset)
-			checkpoint_advance(c, part, MIN(span->offset, part->end_offset),
-					   span->leader_epoch);
+			part_advance(c, part, MIN(span->offset, part->end_offset),
+				     span->leader_epoch);
 	}
 	c->ended_count = 0;
 }
@@ -619,7 +565,7 @@ static int session_step(struct copying *c, struct err *err)
 	rc = reader_next(&c->reader, MAX(wake_ms - clock_mono_ms(), 0), &batch, err);
 	if (rc < 0 && c->reader.failed && !outcome_is_denial(err)) {
 		outcome_skip_part(c->reader.failed->owner, err);
-		checkpoint_end_part(c, c->reader.failed->owner);
+		part_end(c, c->reader.failed->owner);
 		return STEP_AGAIN;
 	}
 	if (rc <= 0)
@@ -732,6 +678,7 @@ static void session_end(struct copying *c, bool is_done)
 	if (c->reader.consumer && !c->must_fence)
 		consumer_set_retention(c->reader.consumer, c->options.retention);
 	reader_fini(&c->reader);
+	admin_batch_fini(&c->fencing);
 	deletes_forget(c);
 	producer_free(c->producer);
 	c->producer = NULL;
@@ -749,12 +696,13 @@ static int session_run(struct copying *c, struct err *err)
 	int rc = c->options.is_dry ? 0 : copying_announce(c, err);
 	const int64_t planned_ms = clock_wall_ms();
 
+	admin_batch_init(&c->fencing, c->target.client, false);
 	if (rc == 0)
 		rc = plan_make(c, err);
 	if (rc == 0)
-		rc = checkpoint_choose_group(c, err);
+		rc = offsets_choose_group(c, err);
 	if (rc == 0)
-		rc = checkpoint_recall(c, err);
+		rc = plan_admit(c, err);
 	if (rc == 0)
 		rc = placement_plan(c, err);
 	if (rc == 0)

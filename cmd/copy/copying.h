@@ -19,11 +19,10 @@
 #include "client/client.h"
 #include "client/consumer/consumer.h"
 #include "client/producer/key_partition.h"
+#include "job/job.h"
 #include "pattern/filter.h"
 #include "range/time_window.h"
 #include "schema/recoder.h"
-
-#define COPY_FILTER_ID_MAX 0xfffff
 
 struct copying;
 
@@ -49,21 +48,17 @@ struct copy_options {
 	struct time_window times; /* of these two */
 	/* Partitions that exist at the start and have no committed offset begin at their end. */
 	bool resets_to_end;
-	uint32_t start_id;    /* a hash of `offset` as it was typed; 0: there is none */
-	bool accepts_offsets; /* the committed ones, whichever filter has reached them */
-	/* A new job is refused where it would repeat or lose records, instead of warning. */
+	struct job_line line; /* without its source and target */
+	/* A run is refused where it would repeat or lose records, instead of warning. */
 	bool is_guarded;
 	bool forces;               /* past those refusals that a start does not settle */
 	bool keeps_keys;           /* those that stop passing; this ends a job's deletions */
+	bool deletes_keys;         /* whatever the source's cleanup policy */
 	struct decoding *decoding; /* NULL: all records, and no `pipe` or `recoder` */
 	bool filters_values;       /* a later record of a key may fail the selection or `pipe` */
 	bool edits;                /* --jq or `pipe` may change values */
 	int64_t memory_bytes_max;  /* for the keys of compacted targets */
-	uint32_t selection_id;     /* a hash of the selection; 0: there is none */
-	uint32_t filter_id;        /* a hash of the selection and `pipe`; 0: there is neither */
-	/* The same as release 0.8.0 stored them, with the blanks of --jq. */
-	uint32_t verbatim_selection_id, verbatim_filter_id;
-	int64_t records_max; /* -1: no limit */
+	int64_t records_max;       /* -1: no limit */
 	int64_t transaction_records;
 	enum key_partitioner partitioner; /* for the records that do not keep their partition */
 	bool infers_partitioner;          /* if none is given: see placement.c */
@@ -128,6 +123,8 @@ void copying_stop(struct copying *c);
 /* The source's; the target's runs on the same loop. */
 struct client *copying_client(struct copying *c);
 struct client *copying_target_client(struct copying *c);
+/* Why copying_run() has refused the line; JOB_START if it has not. */
+enum job_verdict copying_verdict(const struct copying *c);
 /* Records whose commit is confirmed. With options.pipe: those that the command has read. */
 int64_t copying_count(const struct copying *c);
 /* The records in the targets whose commit is confirmed; a command or --jq may change the number. */

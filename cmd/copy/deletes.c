@@ -192,14 +192,17 @@ static void target_forget(struct copying *c, struct copy_target *to)
 	to->keys = (struct held_keys){0};
 }
 
-/* What this transaction has sent must be in the log first. */
-static int target_load(struct copying *c, struct copy_target *to, struct err *err)
+bool deletes_are_loaded(const struct copying *c, const struct copy_target *to)
+{
+	return to->keys.is_loaded && to->keys.assignment_number == c->assignment_number;
+}
+
+int deletes_load(struct copying *c, struct copy_target *to, struct err *err)
 {
 	struct arena arena;
-	int rc = producer_flush(c->producer, -1, err);
+	int rc;
 
-	if (rc < 0)
-		return rc;
+	assert(!c->in_transaction);
 	target_forget(c, to);
 	to->keys.assignment_number = c->assignment_number;
 	arena_init(&arena);
@@ -215,7 +218,7 @@ static int target_load(struct copying *c, struct copy_target *to, struct err *er
 
 bool deletes_apply(const struct copying *c, const struct copy_target *to)
 {
-	return c->options.filters_values && to->is_compacted &&
+	return c->options.filters_values &&
 	       (to->key_rule == KEYS_OWN || to->key_rule == KEYS_CHANGED);
 }
 
@@ -237,21 +240,12 @@ int deletes_note_value(struct copying *c, struct copy_target *to, int32_t partit
 	return keys_check(to, err);
 }
 
-int deletes_take_key(struct copying *c, struct copy_target *to, int32_t partition, struct slice key,
-		     struct err *err)
+bool deletes_take_key(struct copy_target *to, int32_t partition, struct slice key)
 {
-	if (!key.data)
-		return 0;
-	if (!to->keys.is_loaded || to->keys.assignment_number != c->assignment_number) {
-		int rc = target_load(c, to, err);
-
-		if (rc < 0)
-			return rc;
-	}
-	if (!keys_have_anywhere(&to->keys, key, to->partition_count))
-		return 0;
+	if (!key.data || !keys_have_anywhere(&to->keys, key, to->partition_count))
+		return false;
 	keys_remove(&to->keys, key_hash(key, target_partition(to, partition, key)));
-	return 1;
+	return true;
 }
 
 void deletes_forget(struct copying *c)

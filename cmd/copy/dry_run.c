@@ -2,20 +2,9 @@
 
 #include "cmd/copy/copy_int.h"
 
-#include "output/text_width.h"
-
-#include <inttypes.h>
-
 /* Shared among the partitions. Well above the default of --dead-letter-limit. */
 #define SAMPLE_RECORDS 1000
-#define SHOWN_RESULTS_MAX 3
-#define SHOWN_COLUMNS_MAX 500
 #define POLL_MS 500
-
-static bool dry_run_has_results(const struct copy_options *o)
-{
-	return o->selection_id != 0 || o->writes_text;
-}
 
 /* Gives a span for each partition that has records to copy. */
 static size_t dry_run_make_spans(struct copying *c, struct span **out)
@@ -102,40 +91,7 @@ int dry_run_read(struct copying *c, struct err *err)
 		return dry_run_read_spans(c, INT64_MAX, err);
 	if (o->pipe)
 		copying_note(c, "a dry run does not start the command of --pipe");
-	if (dry_run_has_results(o) || o->pipe || c->ids == IDS_TARGET)
+	if (copying_selects(c) || o->writes_text || o->pipe || c->ids == IDS_TARGET)
 		return dry_run_sample(c, err);
 	return 0;
-}
-
-static struct str dry_run_value(struct copying *c, const struct record_view *v)
-{
-	struct serde *serde = c->options.decoding->formatter.serde;
-	const struct slice bytes = v->record->value;
-	struct serde_text decoded;
-	struct err ignored = {0};
-
-	if (!bytes.data)
-		return STR_LIT("null");
-	if (v->value_form == VALUE_STORED && serde_has(serde, SERDE_VALUE) &&
-	    serde_decode(serde, SERDE_VALUE, v->topic, v->record, &decoded, &ignored) == 0)
-		return decoded.text;
-	return (struct str){(const char *)bytes.data, bytes.len};
-}
-
-void dry_run_show(struct copying *c, const struct record_view *results, int count)
-{
-	if (!dry_run_has_results(&c->options))
-		return;
-	for (int i = 0; i < count && c->shown_count < SHOWN_RESULTS_MAX; i++) {
-		const struct record_view *v = &results[i];
-		struct out text;
-
-		c->shown_count++;
-		out_init(&text, SIZE_MAX / 2);
-		text_width_fit(&text, dry_run_value(c, v), SHOWN_COLUMNS_MAX, STR_LIT("..."));
-		copying_note(c, "%.*s-%d: offset %" PRId64 ": would write %.*s", STR(v->topic),
-			     v->partition, v->record->offset, (int)text.len,
-			     (const char *)text.data);
-		out_fini(&text);
-	}
 }

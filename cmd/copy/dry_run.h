@@ -6,12 +6,9 @@
 #include "base/err.h"
 
 struct copying;
-struct record_view;
 
 /* After checkpoint_preview(), whose counts it leaves as they are. It reads the first records if
  * anything could fail on them. With options.to_origin it reads and counts all. */
 MUST_USE int dry_run_read(struct copying *c, struct err *err);
-/* For the results of a record that would be written. Shows the first few. */
-void dry_run_show(struct copying *c, const struct record_view *results, int count);
 
 #endif

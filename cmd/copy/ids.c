@@ -1,5 +1,5 @@
 /* Gives keys and values the schemas and schema ids that the target's consumers decode: see
- * schema/recoder.h. A job decides at its first run whose ids it writes (enum copy_ids). */
+ * schema/recoder.h. A job decides at its first run whose ids it writes (enum job_ids). */
 #include "cmd/copy/copy_int.h"
 
 #include "schema/record_id.h"
@@ -73,12 +73,12 @@ static int ids_compare_logs(struct copying *c, struct err *err)
 	return rc;
 }
 
-int ids_decide(struct copying *c, struct err *err)
+int ids_decide(struct copying *c, enum job_standing progress, struct err *err)
 {
 	const struct copy_options *o = &c->options;
 	const bool has_two = recoder_has_two_registries(o->recoder);
 
-	if (c->resume.has_progress) {
+	if (progress >= STANDING_TRANSLATED) {
 		if (c->ids == IDS_TARGET && !has_two)
 			return err_set(
 				err, E_INVALID,
@@ -90,7 +90,7 @@ int ids_decide(struct copying *c, struct err *err)
 			recoder_keep_ids(o->recoder);
 		return 0;
 	}
-	if (has_two && c->resume.has_bare_offset && !o->forces)
+	if (has_two && progress == STANDING_ADOPTED && !o->forces)
 		return err_set(
 			err, E_INVALID,
 			"the offsets of group %.*s do not show whose schema ids earlier runs "

@@ -30,7 +30,7 @@ int letters_plan(struct copying *c, struct err *err)
 	const int code = rc == 0 && m->topics_count == 1 ? m->topics[0].error_code : 0;
 
 	if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION && !c->is_same_cluster &&
-	    c->options.filter_id != 0)
+	    (c->options.edits || c->options.line.selection.len > 0))
 		return err_set(err, E_INVALID,
 			       "--dead-letter: %.*s would get whole source records in the target's "
 			       "cluster, with all that the copy removes; if that is intended, "

@@ -398,7 +398,7 @@ int origin_route(struct copying *c, struct copy_part *part, struct origin_replay
 			     "%.*s.unroutable",
 			     STR(t->name), part->index, replay->record.offset, why.text,
 			     STR(t->name));
-		checkpoint_end_part(c, part);
+		part_end(c, part);
 		return 1;
 	}
 	replay->is_fallback = rc == 0;

@@ -540,10 +540,8 @@ static int send_record(struct copying *c, struct copy_target *to, const struct c
 
 	if (record->value.data) {
 		rc = deletes_note_value(c, to, partition, record->key, err);
-	} else if (deletes_apply(c, to)) {
-		rc = deletes_take_key(c, to, partition, record->key, err);
-		if (rc == 0)
-			return 0;
+	} else if (deletes_apply(c, to) && !deletes_take_key(to, partition, record->key)) {
+		return 0;
 	}
 	if (rc >= 0)
 		rc = copying_begin(c, err);
@@ -677,7 +675,6 @@ static int send_lines(struct copying *c, const struct out *output, struct err *e
 
 	while (rc == 0 && rest.len > 0)
 		rc = send_line(c, to, str_take_until(&rest, '\n'), err);
-	c->has_pipe_filtered |= rc == 0 && c->input.printed_count < c->input.added_count;
 	return rc < 0 ? rc : send_deletes(c, to, err);
 }
 

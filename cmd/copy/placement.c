@@ -76,7 +76,7 @@ static int placement_plan_topic(struct copying *c, struct copy_topic *t, struct 
 	if (o->partitioner == KEY_PARTITIONER_NONE && to->partitioner == KEY_PARTITIONER_NONE)
 		rc = placement_infer(c, t, err);
 	if (rc == 0 && o->pipe && t->layout != LAYOUT_BY_KEY && !t->is_placement_compared &&
-	    !(t->has_progress && to->had_records))
+	    !(t->progress >= STANDING_TRANSLATED && to->had_records))
 		rc = placement_compare_source(c, t, err);
 	t->is_placement_compared |= rc == 0;
 	if (t->hashes_all)
@@ -93,12 +93,11 @@ int placement_plan(struct copying *c, struct err *err)
 	return rc;
 }
 
-void placement_recall(const struct copy_part *part)
+void placement_recall(struct copy_topic *t, enum key_partitioner named)
 {
-	const enum key_partitioner named = part->committed.partitioner;
-	struct copy_target *to = part->topic->target;
+	struct copy_target *to = t->target;
 
-	part->topic->named_partitioner = MAX(part->topic->named_partitioner, named);
+	t->named_partitioner = MAX(t->named_partitioner, named);
 	/* Until a key is written, a later sample may still find proof. */
 	to->partitioner = MAX(to->partitioner, named);
 	if (to->had_records)

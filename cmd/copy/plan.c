@@ -28,7 +28,7 @@ static int plan_targets(struct copying *c, struct err *err);
 static int plan_inspect_targets(struct copying *c, struct err *err);
 static int plan_ranges(struct copying *c, struct err *err);
 static int plan_target_cluster(struct copying *c, struct err *err);
-static enum copy_layout plan_layout(const struct copying *c, const struct copy_topic *t);
+static enum job_layout plan_layout(const struct copying *c, const struct copy_topic *t);
 
 int plan_init(struct copying *c, struct err *err)
 {
@@ -81,25 +81,15 @@ int plan_make(struct copying *c, struct err *err)
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; i < c->plan_count; i++) {
-		c->plan[i]->layout = plan_layout(c, c->plan[i]);
-		checkpoint_stamp(c, c->plan[i]);
+		struct copy_topic *t = c->plan[i];
+
+		t->layout = plan_layout(c, t);
+		t->line.target_name = t->target->name;
+		t->line.target = topic_identity(&c->session_arena, &c->target_cluster_id,
+						t->target->name, t->target->id);
 	}
 	c->retry.has_started = true;
 	return 0;
-}
-
-static struct copy_topic *plan_topic(const struct copying *c, struct str name)
-{
-	struct map_node *node = map_get(&c->topics, name.data, name.len);
-
-	return node ? CONTAINER_OF(node, struct copy_topic, node) : NULL;
-}
-
-struct copy_part *plan_part(const struct copying *c, struct str topic, int32_t index)
-{
-	struct copy_topic *t = plan_topic(c, topic);
-
-	return t && t->is_planned && index >= 0 && index < t->part_count ? &t->parts[index] : NULL;
 }
 
 /* ---- Sources --------------------------------------------------------------------------------- */
@@ -137,19 +127,6 @@ static struct str plan_target_name(struct copying *c, struct str from)
 	return text;
 }
 
-struct copy_target *plan_target(struct copying *c, struct str name)
-{
-	struct map_node *node = map_get(&c->targets, name.data, name.len);
-	struct copy_target *target;
-
-	if (node)
-		return CONTAINER_OF(node, struct copy_target, node);
-	target = arena_zalloc(&c->arena, sizeof(*target));
-	target->name = str_dup(&c->arena, name);
-	map_put(&c->targets, &target->node, target->name.data, target->name.len);
-	return target;
-}
-
 static void plan_add(struct copying *c, const struct planned_topic *m)
 {
 	/* Partitions that appear later are copied from their beginning. */
@@ -169,7 +146,8 @@ static void plan_add(struct copying *c, const struct planned_topic *m)
 	if (!uuid_eq(t->id, m->id))
 		t->part_count = 0;
 	t->id = m->id;
-	t->origin = m->origin;
+	t->line = c->options.line;
+	t->line.source = m->origin;
 	if (m->partition_count > t->part_count)
 		t->parts = xreallocarray(t->parts, (size_t)m->partition_count, sizeof(*t->parts));
 	for (; t->part_count < m->partition_count; t->part_count++)
@@ -388,7 +366,7 @@ static int plan_targets(struct copying *c, struct err *err)
 }
 
 /* The layout inferred from this session alone; the committed offsets may raise it. */
-static enum copy_layout plan_layout(const struct copying *c, const struct copy_topic *t)
+static enum job_layout plan_layout(const struct copying *c, const struct copy_topic *t)
 {
 	if ((c->options.pipe && !c->options.is_pipe_json) ||
 	    t->target->partition_count != t->part_count)
@@ -474,7 +452,6 @@ static int plan_take_contents(struct copying *c, const struct position *starts,
 		if (ends[i].partition == 0)
 			target->is_inspected = target->is_emptied = true;
 		target->had_records |= ends[i].offset > 0;
-		target->end_offset_sum += ends[i].offset;
 		target->is_emptied &= starts[i].offset >= ends[i].offset;
 		if (ends[i].error) {
 			target->is_inspected = false;
@@ -500,7 +477,6 @@ static int plan_inspect_targets(struct copying *c, struct err *err)
 		if (target->is_inspected || (i > 0 && target == c->plan[0]->target))
 			continue;
 		target->had_records = false;
-		target->end_offset_sum = 0;
 		for (int32_t j = 0; j < target->partition_count; j++) {
 			at = grow_array(at, count, &cap, sizeof(*at));
 			at[count++] = (struct position){.topic = target->name, .partition = j};
@@ -664,23 +640,22 @@ static int plan_ranges(struct copying *c, struct err *err)
 
 /* The end time was searched before the committed offsets were known. A record that an earlier run
  * has passed does not end this one. */
-static int plan_resume_end_time(struct copying *c, const struct position *offsets, size_t count,
+static int plan_resume_end_time(struct copying *c, const struct stored_offsets *offsets,
 				struct err *err)
 {
-	struct bounds *all = xcalloc(count + 1, sizeof(*all));
+	struct bounds *all = xcalloc(offsets->count + 1, sizeof(*all));
 	struct admin_batch batch;
 	size_t passed_count = 0;
 	int rc;
 
-	for (const struct position *at = offsets; at < offsets + count; at++) {
-		const struct copy_part *part = plan_part(c, at->topic, at->partition);
+	for (size_t i = 0; i < offsets->count; i++) {
+		const struct stored_offset *o = &offsets->items[i];
 
-		if (!part || part->is_skipped || at->offset <= part->end_offset ||
-		    at->offset >= part->listed.last_stable_offset ||
-		    !checkpoint_resumes_at(c, part, at))
+		if (o->part->is_skipped || o->at.offset <= o->part->end_offset ||
+		    o->at.offset >= o->part->listed.last_stable_offset || !offset_resumes(o))
 			continue;
-		all[passed_count] = plan_listed_bounds(part);
-		all[passed_count++].start_offset = at->offset;
+		all[passed_count] = plan_listed_bounds(o->part);
+		all[passed_count++].start_offset = o->at.offset;
 	}
 	admin_batch_init(&batch, c->source.client, false);
 	rc = bounds_end_at_time(&batch, true, c->options.until.value, all, passed_count, err);
@@ -699,22 +674,21 @@ static int plan_resume_end_time(struct copying *c, const struct position *offset
 	return rc;
 }
 
-int plan_update_ends(struct copying *c, const struct position *offsets, size_t count,
-		     struct err *err)
+int plan_update_ends(struct copying *c, const struct stored_offsets *offsets, struct err *err)
 {
-	struct truncation_check *checks = xcalloc(count + 1, sizeof(*checks));
+	struct truncation_check *checks = xcalloc(offsets->count + 1, sizeof(*checks));
 	size_t check_count = 0;
 	int rc;
 
-	for (size_t i = 0; i < count; i++) {
-		const struct copy_part *part = plan_part(c, offsets[i].topic, offsets[i].partition);
-		bool is_awaited;
+	for (size_t i = 0; i < offsets->count; i++) {
+		const struct copy_part *part = offsets->items[i].part;
+		const int64_t offset = offsets->items[i].at.offset;
+		const bool is_awaited = !part->is_assigned && offset < part->end_offset;
 
-		if (!part || part->is_skipped)
+		if (part->is_skipped)
 			continue;
-		is_awaited = !part->is_assigned && offsets[i].offset < part->end_offset;
 		checks[check_count++] = (struct truncation_check){
-			.at = {part->topic->name, part->index, offsets[i].offset},
+			.at = {part->topic->name, part->index, offset},
 			.end_offset = is_awaited ? -1 : part->listed.high_watermark,
 		};
 	}
@@ -730,9 +704,9 @@ int plan_update_ends(struct copying *c, const struct position *offsets, size_t c
 	}
 	free(checks);
 	if (rc == 0)
-		rc = history_check(c, offsets, count, err);
+		rc = history_check(c, offsets, err);
 	if (rc == 0 && time_window_ends_early(&c->options.times) && !c->is_until_future)
-		rc = plan_resume_end_time(c, offsets, count, err);
+		rc = plan_resume_end_time(c, offsets, err);
 	return rc;
 }
 

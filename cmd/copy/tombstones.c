@@ -2,7 +2,7 @@
  *
  * A mark is the end of a source partition at some time. Once the partition is copied up to its
  * mark, it was caught up as of that time. For a compacted source, the metadata of a committed
- * offset has the latest such time: see history.c.
+ * offset has the latest such time.
  *
  * A partition without one counts as caught up when the run begins. */
 #include "cmd/copy/copy_int.h"
@@ -18,6 +18,7 @@
 
 void tombstones_configure(struct copy_topic *t, const struct topic_configs *source)
 {
+	t->tombstones.is_compacted = topic_configs_has_policy(source, "compact");
 	t->tombstones.window_ms = lateness_window_ms(source);
 	t->tombstones.can_expire = t->tombstones.window_ms < INT64_MAX;
 }
@@ -101,7 +102,7 @@ int tombstones_renew_marks(struct copying *c, struct err *err)
 		part->mark_offset = ends[i].offset;
 		part->mark_ms = now_ms;
 		/* An idle partition is committed for its time alone. */
-		checkpoint_advance(c, part, part->next_offset, part->next_epoch);
+		part_advance(c, part, part->next_offset, part->next_epoch);
 	}
 	free(ends);
 	return rc;
@@ -124,12 +125,9 @@ int64_t tombstones_caught_up_ms(struct copy_part *part)
 	return part->caught_up_ms;
 }
 
-void tombstones_position(struct copy_part *part, bool resumes)
+void tombstones_position(struct copy_part *part, int64_t committed_ms)
 {
-	if (resumes && part->committed_caught_up_ms > 0)
-		part->caught_up_ms = part->committed_caught_up_ms;
-	else
-		part->caught_up_ms = clock_wall_ms();
+	part->caught_up_ms = committed_ms > 0 ? committed_ms : clock_wall_ms();
 }
 
 /* ---- The report ------------------------------------------------------------------------------ */

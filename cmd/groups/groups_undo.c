@@ -1,8 +1,8 @@
 #include "cmd/groups/groups_undo.h"
 
 #include "base/warning.h"
-#include "client/consumer/commit_fields.h"
 #include "client/consumer/retention.h"
+#include "job/job.h"
 #include "client/denials.h"
 #include "cluster/owner.h"
 #include "output/escape.h"
@@ -330,8 +330,8 @@ static void record_losses(struct undo *u, const struct group_view *view, struct 
 		has_unknown |= r->old_offset == OFFSET_UNKNOWN;
 		/* A reset renews a retention tag and keeps a job's fields, and so does its undo. */
 		if (old && old->metadata.len > 0 &&
-		    (r->offset == OFFSET_NONE || (retention_strip(old->metadata).len > 0 &&
-						  !commit_fields_are_kept(old->metadata))))
+		    (r->offset == OFFSET_NONE ||
+		     (retention_strip(old->metadata).len > 0 && !job_is_record(old->metadata))))
 			undo_cannot_restore(u, "the metadata of the commits");
 		if (view->type == GROUP_SHARE && r->old_offset >= 0)
 			undo_cannot_restore(u, "a share group's delivery state");

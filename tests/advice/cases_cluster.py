@@ -264,9 +264,9 @@ def running_connector(s):
 
 @case(rounds=4)
 def another_applications_group(s):
-    """Each refusal has a line that only looks, and one that consumes."""
-    look, adopt, reset = (f"cmd/consumer/guarding.c: {line}" for line in (
-        "consumer --no-commit", "consumer --offset stored", "groups reset %s --to %s --execute"))
+    """Each refusal has a line that only looks, one that continues and one that begins again."""
+    look, adopt, restart = (f"cmd/consumer/guarding.c: {line}" for line in (
+        "consumer --no-commit", "consumer --offset stored", "consumer --restart"))
     topic, group = f"--topic={s.topic}", f"--group={s.name}"
 
     def offset():
@@ -281,8 +281,18 @@ def another_applications_group(s):
     assert "rum" in s.paste(output, adopt) and offset() == 3
 
     output = s.kavka("consumer", topic, group, "--exit", "--offset=-2", status=1)
-    s.paste(output, reset)
-    assert s.paste(output, adopt).startswith("milk\nrum\n")
+    assert s.paste(output, restart).startswith("milk\nrum\n")
+
+
+@case()
+def changed_copy(s):
+    line = ("copy", s.name, f"{s.name}-to")
+    create(s, s.name)
+    s.kavka("producer", s.name, stdin="tea\nmilk\n")
+    s.kavka(*line, "--grep=tea")
+    output = s.kavka(*line, "--grep=milk", status=1)
+    assert "Copied 0 records" in s.paste(output, "cmd/copy/copy.c: copy %s")
+    assert "Copied 1 record" in s.shell(output.partition("begin again: ")[2].splitlines()[0])
 
 
 @case()

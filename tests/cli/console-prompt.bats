@@ -203,7 +203,7 @@ is_accounted_for()
 	[ "$(k consumer "$T" --group "$T" --exit --grep 3)" = 13 ]
 	seq 20 22 | put "$T"
 	enter '\filter 21'
-	enter "\\group $T" 'the filter drops 0@7'
+	enter "\\group $T" 'committed with another selection'
 	enter '\group' 'left group'
 	[ "$(k groups describe "$T" --json | jq '.offsets[0].currentOffset')" = 7 ]
 	enter "\\group $T stored" 'assigned*0@8 21'

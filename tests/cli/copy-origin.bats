@@ -75,7 +75,7 @@ $T-b 1 ok" ]
 
 	spring g "$T"
 	spring h "$T"
-	run -0 --separate-stderr kav_b copy "$T.DLT" --to-origin --grep h
+	run -0 --separate-stderr kav_b copy "$T.DLT" --to-origin --grep h --offset stored
 	err_has "later runs skip the records that the filters exclude"
 	err_has "Copied 1 record"
 	run -2 kav_b copy "$T.DLT" --to-origin --follow

@@ -122,7 +122,8 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	seq -f 'k%g:9' 5000 | a producer "$T" -K:
 	seq -f 'k%g:1' 2 2 9000 | a producer "$T" -K:
 	set -- a copy "$T" "$T-to" --grep 9 --max-memory
-	refused "more than 768 keys of $T-to exceed --max-memory" "$@" 16KiB
+	run -7 "$@" 16KiB
+	out_has "more than 768 keys of $T-to exceed --max-memory"
 	"$@" 100KiB
 	[ "$(log "$T-to" | tr ' ' '\n' | grep '=$')" = "$(seq -f 'k%g=' 2 2 5000 | sort -t= -k1,1)" ]
 }
@@ -136,7 +137,7 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 		table "$T$option"
 		a producer "$T$option" --key theirs --value 3
 		set -- a copy "$T" "$T$option" --grep 9
-		refused "or add --keep-keys" "$@" --offset beginning
+		refused "has other writers" "$@" --offset beginning
 		is_silent "$@" --offset beginning "$option"
 	done
 	put ours:1 theirs:2
@@ -165,11 +166,10 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	refused "deletes keys" a copy "$T" "$T-empty" --grep 1 --group "$T-second"
 	is_silent a copy "$T" "$T-empty" --grep 5 --group "$T-again"
 
-	# These filters drop nothing.
+	# An edit that drops no record is no selection.
 	set -- a copy "$T" "$T-masked" --offset beginning
 	is_silent "$@" --jq '. + 1'
-	is_silent "$@" --jq '. + 1' --group "$T-same" --keep-keys
-	refused "deletes keys" "$@" --jq '. + 2' --group "$T-other" --keep-keys
+	is_silent "$@" --jq '. + 2' --group "$T-other"
 
 	table "$T-left"
 	a copy "$T" "$T-left" --grep 5
@@ -178,31 +178,53 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	is_silent a copy "$T" "$T-left" --grep 1 --group "$T-next"
 
 	# The job has since lost its filter.
-	is_silent a copy "$T" "$T-left" --group "$T-next" --offset stored --keep-keys
+	is_silent a copy "$T" "$T-left" --group "$T-next" --offset stored
 	is_silent a copy "$T" "$T-left" --group "$T-last" --offset end
 }
 
-@test "copy: a filter that has begun without deletions adopts them, or needs --keep-keys" {
+@test "copy: a selection of events deletes no key, unless the job has had --delete-keys" {
+	a topics create "$T" -p 1 --wait
+	table "$T-kept" "$T-deleted"
+	put a:9
+	is_silent a copy "$T" "$T-kept" --grep 9 --force
+	is_silent a copy "$T" "$T-deleted" --grep 9 --force --delete-keys
+	put a:1
+	is_silent a copy "$T" "$T-kept" --grep 9
+	is_silent a copy "$T" "$T-deleted" --grep 9
+	[ "$(log "$T-kept") / $(log "$T-deleted")" = "a=9 / a=9 a=" ]
+	put a:2
+	is_silent a copy "$T" "$T-kept" --grep 9 --delete-keys
+	[ "$(log "$T-kept")" = "a=9 a=" ]
+	refused "needs a compacted target" a copy "$T" "$T-log" --grep 9 --delete-keys
+	run -2 a copy "$T" "$T-kept" --delete-keys
+}
+
+@test "copy: a filter begins to delete keys once both topics are compacted, if it is the only one" {
 	local name
 
-	a topics create "$T" "$T-given" -p 1 --wait
+	a topics create "$T" -p 1 --wait
 	put a:9 b:1
-	for name in made given joined; do
-		a copy "$T" "$T-$name" --grep 9
-	done
+	a copy "$T" "$T-own" --grep 9
+	a copy "$T" "$T-joined" --grep 9
 	a copy "$T" "$T-joined" --grep 1 --group "$T" --offset beginning
-	for name in made given joined; do
-		a configs --alter --topic "$T-$name" --add-config cleanup.policy=compact
+	for name in "$T" "$T-own" "$T-joined"; do
+		a configs --alter --topic "$name" --add-config cleanup.policy=compact
 	done
 	put a:1
-	is_silent a copy "$T" "$T-made" --grep 9 --force
-	[ "$(log "$T-made")" = "a=9 a=" ]
-	refused "may have other writers" a copy "$T" "$T-joined" --grep 9
-	set -- a copy "$T" "$T-given" --grep 9
-	refused "add --keep-keys once" "$@" --force
-	is_silent "$@" --keep-keys
-	is_silent "$@"
-	[ "$(log "$T-given")" = a=9 ]
+	is_silent a copy "$T" "$T-own" --grep 9
+	[ "$(log "$T-own")" = "a=9 a=" ]
+	refused "has other writers" a copy "$T" "$T-joined" --grep 9
+}
+
+@test "copy: the target's keys are read outside of a transaction" {
+	table "$T"
+	put_in 0 a:9
+	a copy "$T" "$T-to" --grep 9
+	put_in 0 b:9 a:1
+	a copy "$T" "$T-to" --grep 9
+	# A commit marker separates the record before the first failure from the tombstone.
+	[ "$(log "$T-to")" = "a=9 a= b=9" ]
+	[ "$(a consumer "$T-to" -e -q -f '%o\n' | xargs)" = "0 2 4" ]
 }
 
 @test "copy: a target whose configs are hidden gets its deletions, or is refused" {
@@ -218,7 +240,7 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	put a:1
 	is_silent a copy "$T" "$T-old" --grep 9
 	[ "$(log "$T-old")" = "a=9 a=" ]
-	refused "ACLs hide whether $T-new is" a copy "$T" "$T-new" --grep 9 --force
+	refused "ACLs hide whether $T-new is compacted" a copy "$T" "$T-new" --grep 9 --force
 	is_silent a copy "$T" "$T-new" --grep 9 --keep-keys
 	is_silent a copy "$T" "$T-new" --grep 9
 }
@@ -263,7 +285,7 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 
 # ---- Progress ------------------------------------------------------------------------------------
 
-@test "copy: the same start resumes, also in an added partition, and another one moves the copy" {
+@test "copy: the same start resumes, also in an added partition, and another one needs --restart" {
 	create a "$T"
 	set -- a copy "$T" "$T-to"
 	is_silent "$@" --since 1h
@@ -271,7 +293,14 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	is_silent "$@"
 	is_silent "$@" --since 1h
 	has a "$T-to" "1 2 3 4"
-	warns "the start position repeats up to 1 record" "$@" --offset 3
+	run -0 --separate-stderr "$@" --since 1h
+	err_has "; --restart begins again"
+	refused "committed with another start" "$@" --offset 3
+	err_has "to continue with this line: kavka copy $T $T-to --offset stored"
+	err_has "to begin again: kavka copy $T $T-to --restart"
+	run -2 "$@" --restart --follow
+	is_silent "$@" --offset 3 --restart
+	is_silent "$@" --offset 3
 	has a "$T-to" "1 2 3 4 4"
 
 	is_silent a copy "$T" "$T-new" --offset end
@@ -294,19 +323,47 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	a copy "$T" "$T-to" --group "$T"
 }
 
-@test "copy: another filter needs a start only if the last one has dropped records" {
+@test "copy: consecutive ranges resume" {
+	create a "$T"
+	set -- a copy "$T" "$T-to"
+	is_silent "$@" --offset 0 --until 1
+	is_silent "$@" --offset 1 --until 2
+	is_silent "$@" --offset 1 --until 2
+	is_silent "$@" --offset 2
+	has a "$T-to" "1 2 3"
+}
+
+@test "copy: another selection is refused, whatever the last one has dropped" {
 	create a "$T"
 	set -- a copy "$T" "$T-to"
 	is_silent "$@" --grep .
 	add a "$T" 4 5
-	is_silent "$@" --grep 4
-	refused "another filter dropped" "$@" --grep 5
-	refused "another filter dropped" "$@"
-	is_silent "$@" --grep 5 --offset 3
+	refused "another selection" "$@" --grep 4
+	refused "another selection" "$@"
+	is_silent "$@" --grep 4 --offset stored
+	is_silent "$@" --grep 4 --offset stored
+	is_silent "$@" --jq '. == 5' --restart
+	is_silent "$@" --jq '.==5'
 	has a "$T-to" "1 2 3 4 5"
-	is_silent "$@" --offset stored
-	is_silent "$@"
-	has a "$T-to" "1 2 3 4 5"
+
+	a groups reset --create "$T" --topic "$T" --to-earliest --execute
+	refused "another selection" a copy "$T" "$T-search" --group "$T" --grep 1
+}
+
+@test "copy: a corrected edit restarts into a target that is compacted or empty" {
+	table "$T"
+	a topics create "$T-log" -p 2 --wait --config retention.ms=-1
+	put 'a:{"email":"x@y"}'
+	a copy "$T" "$T-to" --offset beginning --jq 'del(.mail)'
+	a copy "$T" "$T-log" --jq 'del(.mail)'
+	set -- --jq 'del(.email)'
+	refused "another edit" a copy "$T" "$T-to" --offset beginning "$@"
+	is_silent a copy "$T" "$T-to" --restart "$@"
+	[ "$(a consumer "$T-to" --latest -q -f '%s')" = '{}' ]
+	refused "would keep the records of the earlier edit" a copy "$T" "$T-log" --restart "$@"
+	a topics purge "$T-log" --yes
+	is_silent a copy "$T" "$T-log" --restart "$@"
+	[ "$(log "$T-log")" = 'a={}' ]
 }
 
 @test "copy: a job's placement and its rule for keys survive a reset" {
@@ -356,7 +413,7 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	a copy "$T.failed" --to-origin --jq '"7" | tojson' --grep y
 	is_silent "$@"
 	[ "$(log "$T-to")" = "a=1 b=2 b=7" ]
-	run -2 a copy "$T" "$T-to" --dead-letter "$T"
+	run -2 a copy "$T" "$T-to" --jq tonumber --dead-letter "$T"
 }
 
 @test "copy --dead-letter: more than 100 failures in a row stop the run, but scattered ones do not" {

@@ -177,7 +177,7 @@ terminate()
 	wait "$pid" || [ $? -eq 143 ]
 	pid=
 	[ "$(tail -n +2 errors)" = "Copied 2 records" ]
-	k copy "$T" "$T-to"
+	k copy "$T" "$T-to" --offset stored
 	has "$T-to" "1 2 3"
 }
 
@@ -414,26 +414,27 @@ grow()
 
 @test "copy: a command that does not read all of its input fails, and nothing is skipped" {
 	seq 10 | put "$T"
+	set -- k copy "$T" "$T-to" --offset stored --pipe
 	for command in 'head -1' 'head -9 | cat' true; do
-		run -1 --separate-stderr k copy "$T" "$T-to" --pipe "$command"
+		run -1 --separate-stderr "$@" "$command"
 		err_has "exited without reading all of its input"
 		err_has "Copied 0 records"
 	done
-	k copy "$T" "$T-to" --pipe 'head -10'
+	"$@" 'head -10'
 	has "$T-to" "$(seq 10 | paste -sd' ')"
 	# More than the pipe holds.
 	seq -f %01000g 200 | put "$T"
-	run -1 k copy "$T" "$T-to" --pipe 'head -1'
-	run -0 --separate-stderr k copy "$T" "$T-to" --pipe tac
+	run -1 "$@" 'head -1'
+	run -0 --separate-stderr "$@" tac
 	err_has "Records piped to the command: 200, written to the target: 200"
 	# Enough for a pipe of the usual size, which holds the last lines all at once.
 	seq -f %01000g 400 | put "$T"
 	for command in 'head -1' 'head -399'; do
-		run -1 --separate-stderr k copy "$T" "$T-to" --pipe "$command"
+		run -1 --separate-stderr "$@" "$command"
 		err_has "exited without reading all of its input"
 		err_has "Copied 0 records"
 	done
-	run -0 --separate-stderr k copy "$T" "$T-to" --pipe 'head -c 380380; sleep 0.3; cat'
+	run -0 --separate-stderr "$@" 'head -c 380380; sleep 0.3; cat'
 	err_has "Records piped to the command: 400, written to the target: 400"
 }
 
@@ -583,7 +584,7 @@ has_two_members()
 		--pipe ': >started; until [ -e go ]; do sleep 0.1; done; cat' 3>&- &
 	pid=$!
 	wait_for 60 test -e started
-	"$KAVKA_BIN" copy -b "$source" "$T" "$T" --to "$BROKER" --group "$T" --pipe cat \
+	"$KAVKA_BIN" copy -b "$source" "$T" "$T" --to "$BROKER" --group "$T" --pipe cat --offset stored \
 		2>errors 3>&- &
 	second_pid=$!
 	AT=$source wait_for 60 has_two_members
@@ -620,7 +621,8 @@ has_two_members()
 	k topics create "$T-compact" -p 1 --config cleanup.policy=compact
 	run -0 --separate-stderr k copy "$T" "$T-short" --force
 	err_has "$T-short has retention.ms=86400000 and gets records that are older"
-	run -0 --separate-stderr k copy "$T" "$T-short" --offset 0 --json --pipe cat
+	k topics purge "$T-short" --yes
+	run -0 --separate-stderr k copy "$T" "$T-short" --restart --json --pipe cat
 	err_has "$T-short has retention.ms=86400000 and gets records that are older"
 	for target in long compact; do
 		run -0 --separate-stderr k copy "$T" "$T-$target"

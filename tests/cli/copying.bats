@@ -255,21 +255,35 @@ stops_amid()
 	[ "$(committed "$T-to" | wc -l)" -eq 300000 ]
 }
 
-@test "copying: from an offset, beside another run: its share once, not again and again" {
+@test "copying: no restart beside another run" {
 	make "$T" 4
 	seq 100 | sed 's/.*/k&:&/' | put "$T"
 	count=100
 	"$KAVKA_BIN" copy -b "$BROKER" "$T" "$T-to" --follow -q 3>&- &
 	pid=$!
 	wait_for 60 has_all
-	run --separate-stderr copy "$T" "$T-to" --offset 0
-	expect 0
-	err_has "--offset does not apply to the partitions of $T that another run has"
-	[[ "$stderr" =~ Copied\ ([0-9]+)\ records ]]
-	[ "${BASH_REMATCH[1]}" -le 100 ]
+	run -1 --separate-stderr copy "$T" "$T-to" --restart
+	err_has "has members"
+	run -0 --separate-stderr copy "$T" "$T-to"
+	err_has "Copied 0 records"
 	kill -INT "$pid"
 	wait "$pid" || [ $? -eq 130 ]
 	pid=
+}
+
+@test "copying: a run aborts the transaction of a killed one, long before its timeout" {
+	make "$T" 1
+	count=0
+	printf '%s\n' session.timeout.ms=3000 heartbeat.interval.ms=100 \
+		transaction.timeout.ms=900000 >settings
+	"$KAVKA_BIN" copy -b "$BROKER" "$T" "$T-to" --command-config settings --follow -q 3>&- &
+	pid=$!
+	wait_for 60 falls_asleep
+	kill -KILL "$pid"
+	wait "$pid" || true
+	pid=
+	copy "$T" "$T-to" --command-config settings
+	wait_for 60 has_all
 }
 
 @test "copying: into another cluster" {

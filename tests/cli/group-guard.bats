@@ -37,45 +37,50 @@ offsets() { kav_b groups describe "$T" --json | jq -r '.offsets[].currentOffset'
 
 move_to() { kav_b groups reset --create "$T" --topic "$T" --to "$1" --execute >/dev/null; }
 
-@test "guard: a search stops before it moves another application" {
+@test "guard: a filter is refused another application's offsets, whatever it would drop" {
 	move_to 2
-	for filter in --grep=3 --key=k --grep-key=k --has-header=h --grep-header=h=v '--jq=. == 3'; do
+	for filter in --grep=. --key=k --grep-key=k --has-header=h --grep-header=h=v '--jq=. > 0'; do
 		run -1 --separate-stderr job "$filter"
-		err_has "its offsets were not committed with this filter"
+		out ""
+		err_has "the offsets of group '$T' were committed with another selection"
 		err_has "to only look: kavka consumer --no-commit"
-		err_has "to consume as this group: kavka consumer --offset stored"
+		err_has "to continue with this line: kavka consumer --offset stored"
+		err_has "to begin again: kavka consumer --restart"
 		[ "$(offsets)" = 2 ]
 	done
 	run -1 job --grep 5 --partition 0
+	run -1 job --grep '[346]' --exec cat
 	prints 5 --grep 5 --no-commit
 	[ "$(offsets)" = 2 ]
 }
 
-@test "guard: --exec commits what it has processed before the dropped record" {
-	move_to 2
-	run -1 --separate-stderr job --grep '[346]' --exec cat --batch 10
-	out $'3\n4'
-	[ "$(offsets)" = 4 ]
+@test "guard: the format, the command and an edit are no part of a job" {
+	move_to 6
+	prints 8 --jq '. + 1' --max-messages 1
+	prints 8 --exec cat --max-messages 1
+	prints "8 9" --format '%o\n'
 }
 
-@test "guard: only a run that is not refused commits its start in a topic without offsets" {
-	kav_b topics create "$T-new" --wait --quiet
-	seq 5 | kav_b producer "$T-new"
-	move_to 2
-	run -1 job "$T-new" --grep 9 --exec cat
-	[ "$(offsets)" = 2 ]
-	run -1 job "$T-new" --grep 3 --exec cat
-	[ "$(offsets)" = 3 ]
-	run -0 job "$T-new" --grep '[0-9]' --exec cat
-	[ "$(offsets)" = "10 5" ]
+@test "guard: --restart begins again, with the line's start or at the beginning" {
+	prints "1 10" --offset beginning --grep 1
+	run -1 job
+	prints "9 10" --restart --offset 8
+	run -1 job --offset beginning
+	prints "" --offset 8
+	prints 2 --restart --grep 2
+	prints "" --grep 2
+	run -2 --separate-stderr kav_b consumer "$T" -G "$T" --restart
+	err_has "a supervisor would repeat it"
+	run -2 job --restart --no-commit
+	run -2 job --restart --offset stored
 }
 
-@test "guard: a filter that has dropped nothing may run, and gains no right to drop" {
-	move_to 8
-	prints "9 10" --jq '. < 11'
-	seq 11 12 | kav_b producer "$T"
-	run -1 job --jq '. < 11'
-	[ "$(offsets)" = 10 ]
+@test "guard: a run with a start says that it has resumed" {
+	set -- kav_b consumer "$T" -G "$T" --exit --offset 8
+	run -0 --separate-stderr "$@"
+	[[ $stderr != *--restart* ]]
+	run -0 --separate-stderr "$@"
+	err_has "resuming at the offsets of group $T; --restart begins again"
 }
 
 @test "guard: a job repeats its filter, and --offset stored changes it" {
@@ -84,6 +89,7 @@ move_to() { kav_b groups reset --create "$T" --topic "$T" --to "$1" --execute >/
 	prints 21 --jq '.>0' --grep 1
 	seq 30 32 | kav_b producer "$T"
 	run -1 job --grep 2
+	run -1 job
 	prints 32 --grep 2 --offset stored
 	seq 40 42 | kav_b producer "$T"
 	run -1 job --grep 1 --jq '. > 0'
@@ -103,7 +109,7 @@ move_to() { kav_b groups reset --create "$T" --topic "$T" --to "$1" --execute >/
 	for start in --from-beginning --offset=beginning --since=1h; do
 		move_to 8
 		run -1 --separate-stderr job "$T-new" --grep 1 "$start"
-		line=$(sed -n 's/.*to consume as this group: kavka //p' <<<"$stderr")
+		line=$(sed -n 's/.*to continue with this line: kavka //p' <<<"$stderr")
 		[ "$(eval "kav $line" | sort -n | xargs)" = "10 11 12" ]
 		kav_b groups delete "$T"
 	done
@@ -141,8 +147,7 @@ move_to() { kav_b groups reset --create "$T" --topic "$T" --to "$1" --execute >/
 	for start in --offset=beginning --offset=3 --offset=-2 --offset=end --since=1h; do
 		run -1 --separate-stderr job "$start"
 		out ""
-		err_has "would move the offsets of group '$T'"
-		err_has "to move the group first: kavka groups reset $T"
+		err_has "were committed with another start"
 	done
 	run -1 kav_b consumer --include "$T" -G "$T" --exit --offset end
 	run -1 kav_b consumer "$T" -G " $T" --exit --offset end
@@ -197,6 +202,8 @@ move_to() { kav_b groups reset --create "$T" --topic "$T" --to "$1" --execute >/
 	member=$!
 	kav_b wait --group "$T" --topic "$T" --caught-up
 	prints "" "$@"
+	run -1 --separate-stderr job "$@" --restart
+	err_has "has members"
 	seq 20 21 | kav_b producer "$T"
 	wait_for 30 grep -qx 21 printed
 	[ "$(xargs <printed)" = "1 10 21" ]
@@ -215,6 +222,10 @@ move_to() { kav_b groups reset --create "$T" --topic "$T" --to "$1" --execute >/
 		done
 		[ "$("$@" --no-commit | xargs)" = "9 10" ]
 		[ "$(offsets)" = 8 ]
+	done
+	for option in --from-beginning --no-registry; do
+		run -2 --separate-stderr "$@" --grep 3 "$option"
+		[ "$(eval "kav $(sed -n 's/.*to only look: kavka //p' <<<"$stderr")")" = 3 ]
 	done
 	[ "$("$@" --group "$T" --max-messages 1)" = 9 ]
 	[ "$("$@" --command-property "group.id=$T")" = 10 ]

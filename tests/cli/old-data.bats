@@ -384,7 +384,7 @@ start_0_8_0()
 @test "old data: a copy's offsets keep its filter, and when it was last caught up" {
 	start_0_8_0
 	run -1 old copy t large --jq 'select(. > 9)'
-	out_has "another filter"
+	out_has "another selection"
 	run -7 old copy prices prices-copy
 	out_has "prices was compacted while the copy was behind"
 }

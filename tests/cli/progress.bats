@@ -175,7 +175,7 @@ silently()
 	start_shifted
 	letter 1
 	silently kavka copy src dst --quiet --keep-progress 0
-	[[ $(metadata kavka-copy.src.dst) =~ ^last=[0-9,]+\ kavka-copy ]]
+	[[ $(metadata kavka-copy.src.dst) == kavka-job*last=* ]]
 	later +3d
 	silently kavka copy src dst --quiet --keep-progress 0
 	[ "$(values dst)" = 1 ]
@@ -194,7 +194,7 @@ silently()
 	later +8d
 	silently work job --from-beginning
 	[ "$(cat job)" = 2 ]
-	silently kavka copy src dst --quiet
+	silently kavka copy src dst --quiet --offset stored
 	[ "$(values dst)" = "1 2" ]
 }
 
@@ -332,8 +332,8 @@ offset_of()
 }
 
 @test "progress: a copy warns once if the broker refuses --keep-progress" {
-	# Enough for the stamp, but not for the tag as well.
-	start offset.metadata.max.bytes=150
+	# Enough for the job's record, but not for the tag as well.
+	start offset.metadata.max.bytes=190
 	run -0 --separate-stderr kavka copy src dst --keep-progress 30d --quiet
 	err_has "warning: the broker refused --keep-progress"
 	[ "${#stderr_lines[@]}" = 1 ]
@@ -344,7 +344,7 @@ offset_of()
 	silently work job
 	[ "$(metadata job)" = "" ]
 	silently kavka copy src --to-origin -G copy --quiet
-	[[ $(metadata copy) == kavka-copy* ]]
+	[[ $(metadata copy) == kavka-job* ]]
 	silently work job --keep-progress 400d
 	[[ $(metadata job) == retained=* ]]
 }
@@ -442,14 +442,14 @@ add_gap()
 	err_has "copy: src was compacted"
 }
 
-# parse_stamp GROUP: sets `last`, `caught_up` (seconds) and `stamp`.
-parse_stamp()
+# parse_record GROUP: sets `last`, `caught_up` (seconds) and `stamp`, which is the rest.
+parse_record()
 {
 	local text
 
 	text=$(metadata "$1")
-	[[ ${text#retained=* } =~ ^(last=[0-9,]+\ )?(caught-up=([0-9]+)\ )?(.*kavka-copy\ .*)$ ]] || return
-	last=${BASH_REMATCH[1]} caught_up=$((BASH_REMATCH[3] / 1000)) stamp=${BASH_REMATCH[4]}
+	[[ $text =~ (kavka-job.*layout=[a-z]+)(\ last=[0-9,]+)?(\ caught-up=([0-9]+))? ]] || return
+	stamp=${BASH_REMATCH[1]} last=${BASH_REMATCH[2]} caught_up=$((BASH_REMATCH[4] / 1000))
 }
 
 @test "tombstones: the time is stored only for a compacted topic, also after 2038" {
@@ -459,18 +459,18 @@ parse_stamp()
 	clock +7000d
 	kavka producer src -p 0 --key gone --value 1
 	kavka copy src dst -G copy
-	parse_stamp copy
+	parse_record copy
 	[ "$caught_up" = 0 ]
 	plain=$last$stamp
 	kavka configs --alter --topic src --add-config cleanup.policy=compact
 	kavka copy src dst -G copy
 	kavka copy src dst -G copy
 	[ "$(values dst)" = 1 ]
-	parse_stamp copy
+	parse_record copy
 	[ "$last$stamp" = "$plain" ]
 	((caught_up >= earliest && caught_up < earliest + 86400))
 	kavka copy src dst -G tail --offset end
-	parse_stamp tail
+	parse_record tail
 	[ -z "$last" ]
 	((caught_up >= earliest))
 }
@@ -478,15 +478,15 @@ parse_stamp()
 @test "tombstones: an offset without a time, or with an unknown field, causes no warning" {
 	start_compacted
 	kavka copy src dst -G copy
-	parse_stamp copy
-	commit copy 1 "${last}unknown=1 $stamp"
+	parse_record copy
+	commit copy 1 "$stamp unknown=1$last"
 	add_gap
 	clock +3d
 	silently kavka copy src dst -G copy --quiet
 }
 
 @test "tombstones: a copy that follows an idle topic stays caught up" {
-	is_caught_up_after() { parse_stamp copy && ((caught_up > $1)); }
+	is_caught_up_after() { parse_record copy && ((caught_up > $1)); }
 
 	start_compacted
 	"${shifted[@]}" "$KAVKA_BIN" copy src dst -G copy --follow -b "$BROKER" 3>&- &

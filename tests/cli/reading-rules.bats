@@ -285,7 +285,7 @@ ALL="consumer search latest group count analyze cat wait"
 	k topics create "$T-new" --wait
 	k consumer "$T" -G "$T" --exit
 	run -1 k consumer "$T" "$T-new" -G "$T" --grep .
-	out_has "group '$T' has no offset in $T-new"
+	out_has "another selection"
 	out_has "consumer --offset stored"
 	k consumer "$T" "$T-new" -G "$T" --grep . --offset stored --timeout-ms 100
 	k producer "$T-new" <<<2
@@ -301,7 +301,7 @@ ALL="consumer search latest group count analyze cat wait"
 	enter '\filter --grep wanted'
 	enter "\\group $T" assigned
 	printf '%s\n' wanted other | k producer "$T" -p 0
-	sees_like '*the filter drops 0@2*'
+	sees_like '*committed with another selection*'
 	enter '\group' 'left group'
 	[ "$(k consumer "$T" -G "$T" --exit | sort | xargs)" = "other unread wanted" ]
 }

@@ -63,7 +63,7 @@ placed()
 @test "copy --json --pipe: only an unchanged key keeps its partition" {
 	keyed "$T" 4 librdkafka
 	is_silent a copy "$T" "$T-same" --json --pipe cat --max-messages 7
-	is_silent a copy "$T" "$T-same" --json --pipe 'jq -c "{key, value}"'
+	is_silent a copy "$T" "$T-same" --json --pipe 'jq -c "{key, value}"' --offset stored
 	[ "$(placed "$T-same")" = "$(placed "$T")" ]
 	is_silent a copy "$T" "$T-new" --json --pipe 'sed s/user/id/'
 	seq -f 'id%g:2' 20 | a producer "$T-new" -K: --partitioner librdkafka

@@ -176,45 +176,16 @@ delete()
 	has b "$T-to" "1 2 3"
 }
 
-@test "copy: an emptied target is reported, unless its retention explains that" {
+@test "copy: an emptied target is filled again only by --restart" {
 	create a "$T"
 	a copy "$T" "$T-to"
-	empty a "$T-to"
-	run -7 --separate-stderr a copy "$T" "$T-to" --quiet --output json
-	err_has "$T-to was emptied"
-	[ "$(outcomes)" = incomplete ]
-	a copy "$T" "$T-to" --offset beginning
-	has a "$T-to" "1 2 3"
-
-	a configs alter "$T-to" --add-config message.timestamp.type=LogAppendTime
-	empty a "$T-to"
-	run -7 a copy "$T" "$T-to"
-	a configs alter "$T-to" --add-config retention.ms=1ms
-	wait_for 60 a copy "$T" "$T-to"
-}
-
-@test "copy: a target that is purged after it was consumed does not fail the run" {
-	create a "$T"
-	a copy "$T" "$T-to"
-	a consumer --topic "$T-to" --group "$T" --from-beginning -e -q
 	empty a "$T-to"
 	add a "$T" 4 4
-	a copy "$T" "$T-to"
+	is_silent a copy "$T" "$T-to"
 	has a "$T-to" 4
-}
-
-@test "copy: the report of an emptied target asks for no right on other groups" {
-	create a "$T"
-	a copy "$T" "$T-to"
-	a groups reset --create "$T" --topic "$T-to" --to-earliest --execute
 	empty a "$T-to"
-	a acls add --group "$T" --deny-principal 'User:*' --operation describe
-	wait_for 60 eval "! a groups describe $T"
-	run -7 a copy "$T" "$T-to"
-	a acls remove --group "$T" --force
-	wait_for 60 a groups describe "$T"
-	out_has "$T-to was emptied"
-	[[ $output != *denied* ]]
+	is_silent a copy "$T" "$T-to" --restart
+	has a "$T-to" "1 2 3 4"
 }
 
 @test "copy: records that were deleted before their turn make one run partial" {
@@ -240,7 +211,7 @@ delete()
 
 	a copy "$T" "$T-to"
 	add a "$T" 4 5
-	a copy "$T" "$T-to" --dry-run --offset 1 --output json | jq -e '.records == 4'
+	a copy "$T" "$T-to" --dry-run --restart --offset 1 --output json | jq -e '.records == 4'
 	a copy "$T" "$T-to" --dry-run --output json | jq -e '.records == 2 and (.created | not)'
 	has a "$T-to" "1 2 3"
 }

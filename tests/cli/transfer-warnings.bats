@@ -6,13 +6,15 @@
 load common
 load transfer
 
-@test "copy: warns when it starts over into a target that has records" {
+@test "copy: refuses the group of another target, and warns when it starts over into records" {
 	create a "$T"
 	is_silent a copy "$T" "$T-to" --group "$T"
+	run -1 a copy "$T" "$T-other" --group "$T"
+	out_has "another target"
 	is_silent a copy "$T" "$T-to" --group "$T"
-	is_silent a copy "$T" "$T-empty" --group "$T"
+	a topics delete "$T-to" --yes --wait
+	create a "$T-to"
 	warns "the committed offsets of $T are not for" a copy "$T" "$T-to" --group "$T"
-	is_silent a copy "$T" "$T-to" --offset beginning
 }
 
 @test "copy: tells the lost offsets of a pattern from a new source" {
@@ -73,30 +75,16 @@ load transfer
 	is_silent "$@" '.=="a b"'
 	is_silent "$@" ' . == "a b"'
 	run -1 "$@" '. == "ab"'
-	out_has "another filter dropped"
+	out_has "another selection"
 }
 
-@test "copy: another --pipe is refused only if the previous one has dropped records" {
+@test "copy: another --pipe needs --offset stored, which may stay in the line" {
 	create a "$T"
 	set -- a copy "$T" "$T-to" --group "$T" --grep .
-	is_silent "$@" --pipe 'sed s/^/monday/'
-	is_silent "$@" --pipe 'sed s/^/tuesday/'
-	add a "$T" 4 5
-	is_silent "$@" --pipe 'sed /4/d'
-	is_silent "$@" --pipe 'sed /4/d'
-	run -1 "$@" --pipe 'sed /5/d'
-	out_has "another filter dropped"
-}
-
-@test "copy warns of a start position before its committed offsets" {
-	create a "$T"
-	set -- a copy "$T" "$T-to"
-	is_silent "$@" --offset beginning
-	warns "the start position repeats up to 3 records" "$@" --since 1h
-	is_silent "$@" --offset 3
-	a topics purge "$T-to" --yes
-	is_silent "$@" --offset beginning
-	warns "the start position repeats up to 1 record " "$@" --offset 1 --until 2
+	is_silent "$@" --offset stored --pipe 'sed s/^/monday/'
+	is_silent "$@" --offset stored --pipe 'sed s/^/tuesday/'
+	run -1 "$@" --pipe 'sed s/^/wednesday/'
+	out_has "another edit"
 }
 
 @test "the hint for renaming a topic carries its groups over" {

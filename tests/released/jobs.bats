@@ -28,6 +28,9 @@ print(release.binary(pathlib.Path(sys.argv[1])) if release.has_history() else ""
 		copies_one "$T-filtered" --grep .
 		copies_one "$T-spaced" --jq '. > 0'
 		copies_one "$T-far" --to "$OTHER"
+		is_silent a copy "$T" "$T-started" --offset beginning --grep '[^2]' --jq '. * 2'
+		is_silent a copy "$T" "$T-piped" --json --pipe 'jq -c "select(.value != \"1\")"'
+		is_silent a consumer "$T" -G "$T-odd" --since 1h --grep '[13]' --exit --exec 'cat >>odd'
 		is_silent a copy "$T" --to-origin
 		is_silent a consumer "$T" -G "$T" --from-beginning --exit --exec '(cat; echo) >>handled'
 		is_silent a migrate -t "$T" --to "$OTHER" --exclude groups
@@ -44,6 +47,9 @@ print(release.binary(pathlib.Path(sys.argv[1])) if release.has_history() else ""
 		KAVKA_BIN=$binary run_jobs
 	done
 	[ "$(xargs <handled)" = "1 2 3 4" ]
+	[ "$(xargs <odd)" = "1 3" ]
+	has a "$T-started" "2 6 8"
+	has a "$T-piped" "2 3 4"
 	for name in plain filtered origin restored; do
 		has a "$T-$name" "1 2 3 4"
 	done

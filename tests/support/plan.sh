@@ -147,6 +147,7 @@ clients_lane()
 	isolated "pasted lines" 400 tests/advice/run "${full[@]}"
 	isolated "jobs against a model" 400 tests/chaos/jobs --short
 	isolated "consumer --exec under chaos" 400 tests/chaos/exec --short
+	isolated "copy under chaos, short" 400 tests/chaos/copy --short
 	isolated "migrate under chaos" 400 tests/chaos/migrate --short
 	isolated "Connect under chaos" 400 tests/chaos/connect --short
 	isolated "Connect's JDBC source" 300 tests/interop/connect/jdbc-source/run "${short[@]}"

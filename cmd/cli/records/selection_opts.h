@@ -11,12 +11,6 @@ struct selection_args {
 	bool greps_unescaped; /* the default, except under Apache's names */
 };
 
-/* A sum of the options' hashes, which ignores their order; 0 without any. `jq` stands for s->jq.
- * It is stored with committed offsets, so it must not change between releases. */
-uint32_t selection_hash(const struct selection_args *s, const char *jq);
-/* One term of that sum; 0 for a NULL value. */
-uint32_t selection_hash_option(const char *name, const char *value);
-
 #define SELECTION_OPT_NAMES \
 	"key grep grep-key has-header grep-header no-grep-unescaped grep-unescaped jq"
 

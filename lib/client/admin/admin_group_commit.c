@@ -6,10 +6,10 @@
 #define SAY_PLACE "client/commit"
 #include "client/admin/admin.h"
 #include "client/admin/admin_group.h"
-#include "client/consumer/commit_fields.h"
 #include "client/consumer/retention.h"
 #include "client/denials.h"
 #include "client/offsets.h"
+#include "job/job.h"
 #include "client/partition_index.h"
 #include "client/positions.h"
 
@@ -40,9 +40,8 @@ static void job_keep_fields(const struct group_view *present, struct position *o
 	for (struct position *at = offsets; at < offsets + count; at++) {
 		const struct position *old = group_view_offset(present, at->topic, at->partition);
 
-		if (old && retention_strip(at->metadata).len == 0 &&
-		    commit_fields_are_kept(old->metadata))
-			at->metadata = commit_fields_after_reset(old->metadata, arena);
+		if (old && retention_strip(at->metadata).len == 0 && job_is_record(old->metadata))
+			at->metadata = job_mark_reset(retention_strip(old->metadata), arena);
 	}
 }
 
