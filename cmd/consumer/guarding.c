@@ -5,6 +5,9 @@
 
 #include <stdlib.h>
 
+/* A new cluster must first create the offsets topic, however short --timeout-ms is. */
+static constexpr int64_t COORDINATOR_WAIT_MS_MIN = 5000;
+
 /* Looking has no effects. */
 #define EFFECT_OPT_NAMES \
 	"exec batch exec-timeout retries dead-letter dead-letter-limit keep-progress restart " \
@@ -85,6 +88,26 @@ static struct job_line guarding_line(const struct consuming *k)
 	return line;
 }
 
+/* Waits for the coordinator as a member would, unless the cluster is unreachable. */
+static int guarding_read(struct consuming *k, struct err *err)
+{
+	const bool is_limited = opt_given(k->run, "timeout-ms") && k->args->timeout_ms >= 0;
+	struct client *client = k->connection.client;
+	int rc = k->args->include ? client_refresh_wait(client, err) : 0;
+
+	if (rc < 0)
+		return rc;
+	if (is_limited)
+		k->job.timeout_ms =
+			MIN(MAX(k->args->timeout_ms, COORDINATOR_WAIT_MS_MIN), (int64_t)INT32_MAX);
+	do
+		rc = job_group_read(&k->job, client, &k->run->arena, err);
+	while (rc == E_TIMEOUT && !is_limited && !k->plan.ends);
+	if (rc == E_TIMEOUT)
+		return err_add(err, E_UNREACHABLE, "group %s has no coordinator", k->plan.group);
+	return rc;
+}
+
 /* JOB_START, JOB_RESUME, or an error. */
 static int guarding_admit(struct consuming *k, const struct job_line *line, struct err *err)
 {
@@ -124,7 +147,7 @@ int guarding_begin(struct consuming *k, struct err *err)
 				    .partitions = args->partitions,
 				    .partition_count = args->partition_count};
 
-	int rc = job_group_read(&k->job, k->connection.client, &k->run->arena, err);
+	int rc = guarding_read(k, err);
 
 	if (rc == 0 && is_job)
 		rc = guarding_admit(k, &line, err);

@@ -70,9 +70,9 @@ static int group_read(struct client *client, struct group_query query, struct gr
 
 int job_group_read(struct job_group *g, struct client *client, struct arena *arena, struct err *err)
 {
+	const struct group_query query = {.with_offsets = true, .timeout_ms = g->timeout_ms};
 	struct group_view view = {.id = g->id};
-	const int rc =
-		group_read(client, (struct group_query){.with_offsets = true}, &view, arena, err);
+	const int rc = group_read(client, query, &view, arena, err);
 	pcre2_code *pattern = g->include ? java_regex_new(str_of(g->include), nullptr) : nullptr;
 
 	/* An offset that has an error counts too: unknown is not absent. */

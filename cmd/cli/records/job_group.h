@@ -26,6 +26,7 @@ struct job_group {
 	const char *include;       /* a pattern instead of the topics; may be NULL */
 	const int32_t *partitions; /* none: all */
 	size_t partition_count;
+	int64_t timeout_ms; /* for the coordinator; 0: default.api.timeout.ms */
 
 	struct position *offsets; /* sorted; none: the job is new */
 	size_t count;
