@@ -286,9 +286,9 @@ def another_applications_group(s):
 
 @case()
 def changed_copy(s):
-    line = ("copy", s.name, f"{s.name}-to")
-    create(s, s.name)
-    s.kavka("producer", s.name, stdin="tea\nmilk\n")
+    line = ("copy", "menu", "menu-to")
+    create(s, "menu")
+    s.kavka("producer", "menu", stdin="tea\nmilk\n")
     s.kavka(*line, "--grep=tea")
     output = s.kavka(*line, "--grep=milk", status=1)
     assert "Copied 0 records" in s.paste(output, "cmd/copy/copy.c: copy %s")

@@ -224,7 +224,7 @@ is_accounted_for()
 	enter '\filter --jq .id?==1'
 	enter "\\group $T" 'invalid JSON*Press Enter to retry'
 	enter '\group' 'left group'
-	[ "$(k consumer "$T" --group "$T" --from-beginning --exit -f %o)" = 0 ]
+	[ "$(k consumer "$T" --group "$T" --offset stored --from-beginning --exit -f %o)" = 0 ]
 }
 
 @test "console: a group pauses at a record that its filter needs the registry for" {
@@ -234,7 +234,7 @@ is_accounted_for()
 	enter '\filter --jq .==1'
 	enter "\\group $T" 'connection refused*Press Enter to retry'
 	enter '\group' 'left group'
-	[ "$(k consumer "$T" --group "$T" --from-beginning --exit -f %o)" = 0 ]
+	[ "$(k consumer "$T" --group "$T" --offset stored --from-beginning --exit -f %o)" = 0 ]
 }
 
 @test "console: asks before creating a topic; commands and TAB use its cluster" {

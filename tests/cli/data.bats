@@ -109,7 +109,7 @@ both_print()
 	wait $! || status=$?
 	[ "$status" -eq 130 ]
 	[ "$(cat printed)" = 1 ]
-	run -0 consume --group "$T" --partition 0
+	run -0 consume --group "$T" --partition 0 --offset stored
 	out 2
 }
 

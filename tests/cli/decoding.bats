@@ -181,7 +181,7 @@ all_select()
 	for filter in '--jq=del(.email?)' --grep=id; do
 		run -1 k copy "$T" "$T-to" "$filter" --dead-letter "$T-dead"
 		out_has "--registry URL"
-		run -1 consumer_ -G "$T" "$filter" --skip-message-on-error
+		run -1 consumer_ -G "$T${filter%%=*}" "$filter" --skip-message-on-error
 		out_has "--registry URL"
 	done
 	k copy "$T" "$T-plain"

@@ -62,7 +62,7 @@ on_terminal()
 	write 0 1 a:1 b:2 a:3 b:4
 	is "1 3" --key a --command-property "group.id=$T"
 	is 1 --key a --group "$T" --partition 0 --from-beginning --max-messages 1
-	is "2 3 4" --group "$T" --partition 0 --exit
+	is "2 3 4" --group "$T" --partition 0 --exit --offset stored
 	run -2 kav_b consumer "$T" --latest --group "$T"
 	run -2 kav_b consumer "$T" --sort time --group "$T"
 }
