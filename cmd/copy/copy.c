@@ -16,7 +16,6 @@
 #include "base/clock.h"
 #include "base/units.h"
 #include "base/warning.h"
-#include "jq/jq_intent.h"
 #include "output/json_out.h"
 #include "output/print.h"
 #include "transfer/dead_letter.h"
@@ -516,13 +515,12 @@ static void copy_print(struct copy *c)
 static int copy_init_recoder(struct copy *c, struct err *err)
 {
 	const struct registry_env target = registry_env_of(&c->args->to);
-	const char *jq = c->args->selection.jq;
 	const struct recoder_options options = {
 		.args = &c->args->registry,
 		.source = registry_env_of(&c->args->cluster),
 		.target = c->options.is_one_cluster ? NULL : &target,
 		.decoder = c->decoding.formatter.serde,
-		.may_edit = c->options.pipe || (jq && jq_intent_of(jq).can_edit),
+		.may_edit = c->options.line.edit.len > 0,
 		.is_dry = c->options.is_dry,
 		.note = copy_note,
 		.ctx = c,
