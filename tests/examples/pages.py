@@ -36,6 +36,7 @@ FIXTURES = {
     "README.md": "kavka broker --data data & kavka wait",
     "docs/tour.md": "kavka broker --data data & kavka wait; kavka topics create hello",
     "docs/data.md": "kavka broker --data data & kavka wait; kavka topics create people",
+    "docs/rules.md": "kavka lab up 1 --registry",
     "docs/configuration-as-code.md": """
         kavka lab up --config 'super.users=User:ANONYMOUS' \\
             --config authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
