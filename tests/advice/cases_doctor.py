@@ -161,7 +161,7 @@ def retention(s):
         ("retention-bytes-per-partition", [f"retention.bytes={MB}", f"segment.bytes={MB}"], large,
          f"retention.bytes={MB // 2}"),
         ("no-delete-policy", ["cleanup.policy=compact", f"retention.ms={DAY_MS}"],
-         records(age_ms=2 * DAY_MS), "cleanup.policy=compact,delete"),
+         records(age_ms=2 * DAY_MS) + records(), "cleanup.policy=compact,delete"),
         ("timestamps-in-seconds", ["retention.ms=-1"], records(timestamp=int(time.time())),
          "message.timestamp.type=LogAppendTime"),
         ("compaction-active-segment", ["cleanup.policy=compact"], records(2),
