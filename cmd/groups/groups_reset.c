@@ -234,8 +234,25 @@ static int reset_lookup(struct groups *g, struct position *items, size_t count, 
 	return rc;
 }
 
-/* Offsets outside of their logs move to the start or the end. */
-static int reset_clamp(struct groups *g, struct position *items, size_t count, struct err *err)
+/* Refuses an offset that was probably meant as a time. `ends` are those of the logs. */
+static int reset_check_offset(struct place to, const struct position *ends, size_t count,
+			      struct err *err)
+{
+	for (size_t i = 0; i < count; i++)
+		if (place_check(to, ends[i].offset, NULL) == 0)
+			return 0;
+	if (count == 0)
+		return 0;
+	return err_set(err, E_USAGE,
+		       "offset %" PRId64 " lies beyond the end of the log; for a time, write "
+		       "--to-datetime @%" PRId64,
+		       to.value, to.value);
+}
+
+/* Offsets outside of their logs move to the start or the end. `to` is the position that the command
+ * line gives, if any. */
+static int reset_clamp(struct groups *g, struct place to, struct position *items, size_t count,
+		       struct err *err)
 {
 	struct position *first = arena_array(g->arena, count + 1, sizeof(*first));
 	struct position *last = arena_array(g->arena, count + 1, sizeof(*last));
@@ -246,15 +263,11 @@ static int reset_clamp(struct groups *g, struct position *items, size_t count, s
 	rc = reset_lookup(g, first, count, OFFSET_BEGINNING, err);
 	if (rc == 0)
 		rc = reset_lookup(g, last, count, OFFSET_END, err);
+	if (rc == 0 && !g->policy.clamps_any_offset)
+		rc = reset_check_offset(to, last, count, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		struct problem clamped = {PROBLEM_OFFSET_CLAMPED, .position = &items[i]};
-		const struct place wanted = {PLACE_OFFSET, items[i].offset};
 
-		if (!g->policy.clamps_any_offset && place_check(wanted, last[i].offset, NULL) < 0)
-			return err_set(err, E_USAGE,
-				       "offset %" PRId64 " lies beyond the end of the log; for a "
-				       "time, write --to-datetime @%" PRId64,
-				       wanted.value, wanted.value);
 		if (items[i].offset > last[i].offset)
 			clamped.limit = last[i].offset;
 		else if (items[i].offset < first[i].offset)
@@ -319,7 +332,7 @@ static int reset_shift(struct groups *g, const struct group_view *group, struct 
 		if (__builtin_add_overflow(items[i].offset, g->args->shift_by, &items[i].offset))
 			items[i].offset = g->args->shift_by < 0 ? INT64_MIN : INT64_MAX;
 	}
-	return rc < 0 ? rc : reset_clamp(g, items, count, err);
+	return rc < 0 ? rc : reset_clamp(g, (struct place){.kind = PLACE_NONE}, items, count, err);
 }
 
 /* --to-datetime or --by-duration as a timestamp, which may be negative. */
@@ -371,7 +384,7 @@ static int reset_to_relative(struct groups *g, struct place to, struct position 
 		rc = reset_lookup(g, ends, count, OFFSET_END, err);
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		items[i].offset = place_offset(to, items[i].offset, ends[i].offset, 0);
-	return rc < 0 ? rc : reset_clamp(g, items, count, err);
+	return rc < 0 ? rc : reset_clamp(g, to, items, count, err);
 }
 
 int reset_parse_target(const struct groups *g, struct place *out, struct err *err)
@@ -406,7 +419,7 @@ int reset_resolve(struct groups *g, struct place to, const struct group_view *gr
 		  struct position *items, size_t count, struct err *err)
 {
 	switch (to.kind) {
-	case PLACE_NONE: return reset_clamp(g, items, count, err);
+	case PLACE_NONE: return reset_clamp(g, to, items, count, err);
 	case PLACE_BEGINNING: return reset_lookup(g, items, count, OFFSET_BEGINNING, err);
 	case PLACE_END: return reset_lookup(g, items, count, OFFSET_END, err);
 	case PLACE_TIME:
@@ -418,7 +431,7 @@ int reset_resolve(struct groups *g, struct place to, const struct group_view *gr
 	case PLACE_OFFSET:
 		for (size_t i = 0; i < count; i++)
 			items[i].offset = to.value;
-		return reset_clamp(g, items, count, err);
+		return reset_clamp(g, to, items, count, err);
 	default: return reset_to_relative(g, to, items, count, err);
 	}
 }

@@ -238,6 +238,18 @@ reset_to()
 	err_has "is lower than earliest offset for topic partition $T-0. Value will be set to 0"
 }
 
+@test "groups reset: an offset that it has computed is never taken for a time" {
+	read_topic
+	echo "$T,0,1500000000" >plan.csv
+	for words in "--topic $T --shift-by 1500000000" "--from-file plan.csv"; do
+		own reset "$T" $words --export
+		expect 0
+		out "$T,0,10"
+	done
+	own reset "$T" --topic "$T" --to-offset 1500000000
+	expect 2
+}
+
 @test "groups --reset-offsets: by time" {
 	read_topic
 	reset_to 0 --to-datetime 2020-01-01T00:00:00.000
