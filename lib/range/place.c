@@ -17,7 +17,7 @@
 #define PLACE_PARTITIONS_MAX 200000 /* of one list: as many as a cluster may have */
 #define TEN_DIGITS_MIN INT64_C(1000000000)
 #define THIRTEEN_DIGITS_MIN INT64_C(1000000000000)
-/* A time of day means its last occurrence, but a producer's clock may be this far ahead. */
+/* A time of day is today's if it lies at most this far ahead, as a producer's clock may. */
 #define AHEAD_MS INT64_C(3600000)
 #define DATED_TEXT_MAX 64
 
@@ -61,30 +61,36 @@ static int32_t local_offset_s(int64_t time_ms)
 	return localtime_r(&seconds, &local) ? (int32_t)local.tm_gmtoff : 0;
 }
 
-/* Spells today, yesterday or a time of day with its date, in `dated`. Returns other texts as they
- * are. */
-static const char *place_add_date(const char *text, int64_t now_ms, char dated[DATED_TEXT_MAX])
+/* Spells today, yesterday or a time of day with its date, in `dated`. With `is_later`, a time of
+ * day is its first occurrence after `base_ms`. Returns other texts as they are. */
+static const char *place_add_date(const char *text, int64_t base_ms, bool is_later,
+				  char dated[DATED_TEXT_MAX])
 {
 	char clock[DATED_TEXT_MAX / 2] = "";
-	int64_t local_ms = now_ms + local_offset_s(now_ms) * INT64_C(1000);
+	int32_t offset_s = local_offset_s(base_ms);
+	int64_t local_ms = base_ms + offset_s * INT64_C(1000);
 
 	if (strcasecmp(text, "yesterday") == 0) {
 		local_ms -= CALENDAR_DAY_MS;
 	} else if (place_is_time_of_day(text)) {
 		const int len =
 			snprintf(clock, sizeof(clock), "T%s%s", text[1] == ':' ? "0" : "", text);
-		int32_t offset_s = local_offset_s(now_ms + AHEAD_MS);
 		struct str rest = str_of(clock + 1);
 		struct calendar_time time = {0};
 
 		if (len >= (int)sizeof(clock) || !calendar_take_time(&rest, &time) ||
 		    (rest.len > 0 && !calendar_take_zone(&rest, &offset_s)))
 			return text;
+		local_ms = base_ms + offset_s * INT64_C(1000);
 
 		const int of_day_s = (time.hour * 60 + time.minute) * 60 + time.second;
+		const int64_t ahead_ms = of_day_s * INT64_C(1000) + time.nanos / 1000000 -
+					 floor_mod(local_ms, CALENDAR_DAY_MS);
 
-		/* Going back by the time of day ends in the day of its last occurrence. */
-		local_ms = now_ms + AHEAD_MS + (offset_s - of_day_s) * INT64_C(1000);
+		if (is_later && ahead_ms <= 0)
+			local_ms += CALENDAR_DAY_MS;
+		else if (!is_later && ahead_ms > AHEAD_MS)
+			local_ms -= CALENDAR_DAY_MS;
 	} else if (strcasecmp(text, "today") != 0) {
 		return text;
 	}
@@ -104,7 +110,7 @@ int place_parse_time(const char *text, enum time_syntax syntax, int64_t now_ms, 
 
 	text += *text == '@';
 	if (syntax == TIME_SYNTAX_TYPED)
-		text = place_add_date(text, now_ms, dated);
+		text = place_add_date(text, now_ms, false, dated);
 	if (!isdigit((unsigned char)*text) || place_number(text, &age_ms) ||
 	    duration_parse(text, &age_ms, NULL) < 0)
 		return time_parse(text, syntax, now_ms, time_ms, err);
@@ -164,8 +170,11 @@ int place_parse(const char *text, enum time_syntax syntax, int64_t now_ms, struc
 int place_parse_until(const char *text, enum time_syntax syntax, int64_t now_ms, struct place from,
 		      struct place *out, struct err *err)
 {
-	if (from.kind == PLACE_TIME && place_is_time_of_day(text + (*text == '@')))
-		now_ms = MIN(from.value, INT64_MAX / 2) + CALENDAR_DAY_MS - AHEAD_MS;
+	const char *time = text + (*text == '@');
+	char dated[DATED_TEXT_MAX];
+
+	if (syntax == TIME_SYNTAX_TYPED && from.kind == PLACE_TIME && place_is_time_of_day(time))
+		text = place_add_date(time, MIN(from.value, INT64_MAX / 2), true, dated);
 	return place_parse(text, syntax, now_ms, out, err);
 }
 

@@ -9,8 +9,8 @@
  *	e@TIME					where to stop (in --offset, as kcat has it)
  *
  * TIME: as time_parse() of base/units.h takes it, or a duration such as 1h, which counts back from
- * now. With TIME_SYNTAX_TYPED also today, yesterday, or a time of day such as 09:00, which lies
- * between 23 hours ago and one hour ahead. Only a number needs the @. */
+ * now. With TIME_SYNTAX_TYPED also today, yesterday, or a time of day such as 09:00, which is
+ * yesterday's if today's lies over an hour ahead. Only a number needs the @. */
 #ifndef KAVKA_RANGE_PLACE_H
 #define KAVKA_RANGE_PLACE_H
 
