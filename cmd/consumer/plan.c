@@ -141,7 +141,7 @@ static int plan_times(struct consumer_plan *plan, const struct run *run,
 			       "the later records; add --no-commit",
 			       plan->group);
 	if (is_exact_given || (args->policy->tests_times && !saves_progress))
-		rule = args->exact_times ? TIMES_EXACT : TIMES_TESTED;
+		rule = walk_time_rule(run, args->exact_times);
 	plan->times = time_window_of(plan->from, until, rule);
 	return 0;
 }

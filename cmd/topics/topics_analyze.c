@@ -70,8 +70,7 @@ int topics_analyze_check(struct topics *t, struct err *err)
 	    place_opt_parse(t->run, "offset", args->offset, 0, &t->from, err) < 0 ||
 	    place_opt_parse_until(t->run, args->until, 0, t->from, &t->until, err) < 0)
 		return E_USAGE;
-	t->times =
-		time_window_of(t->from, t->until, args->exact_times ? TIMES_EXACT : TIMES_TESTED);
+	t->times = time_window_of(t->from, t->until, walk_time_rule(t->run, args->exact_times));
 	return 0;
 }
 

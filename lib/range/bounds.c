@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/warning.h"
+#include "client/admin/admin_configs.h"
 #include "client/admin/peek.h"
 #include "wire/errors.h"
 
@@ -329,6 +330,33 @@ int bounds_skip_older(struct admin_batch *batch, int64_t time_ms, struct bounds 
 		b->start_offset = MAX(b->start_offset, first);
 	}
 	return rc;
+}
+
+int bounds_find_append_time(struct admin_batch *batch, struct bounds *parts, size_t count,
+			    struct err *err)
+{
+	const struct str key = str_of("message.timestamp.type");
+	struct str *names = arena_array(&batch->arena, count + 1, sizeof(*names));
+	size_t *name_indexes = arena_array(&batch->arena, count + 1, sizeof(*name_indexes));
+	struct config_query query = {.type = CONFIG_RESOURCE_TOPIC,
+				     .names = names,
+				     .keys = &key,
+				     .key_count = 1,
+				     .target = TO_ANY};
+	struct describe_configs_response_result *results;
+
+	for (size_t i = 0; i < count; i++) {
+		if (i == 0 || !str_eq(parts[i].topic, parts[i - 1].topic))
+			names[query.count++] = parts[i].topic;
+		name_indexes[i] = query.count - 1;
+	}
+
+	const int rc = admin_configs_read(batch->client, &query, &batch->arena, &results, NULL);
+
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		parts[i].has_append_time = str_is(
+			admin_configs_value(&results[name_indexes[i]], key), "LogAppendTime");
+	return rc == E_INTERRUPTED ? err_set(err, rc, "%s", err_text(rc)) : 0;
 }
 
 int bounds_resolve(struct admin_batch *batch, bool read_committed, struct place from,

@@ -38,10 +38,17 @@ struct bounds {
 	 * end is exclusive, and may lie before the start or beyond the log. */
 	int64_t start_offset, end_offset;
 	enum hidden hidden; /* from hidden_find() */
+	/* From bounds_find_append_time(). */
+	bool has_append_time;
 };
 
 MUST_USE int bounds_list_logs(struct admin_batch *batch, bool read_committed, struct bounds *parts,
 			      size_t count, struct err *err);
+
+/* Marks the partitions whose topic is configured with LogAppendTime. A topic that cannot be
+ * described stays unmarked. 0 or E_INTERRUPTED. */
+MUST_USE int bounds_find_append_time(struct admin_batch *batch, struct bounds *parts, size_t count,
+				     struct err *err);
 
 /* With PLACE_NONE, the range starts at the log start, or ends at BOUNDS_NO_END. Also fails as
  * place_check() does. */

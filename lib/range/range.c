@@ -113,6 +113,7 @@ static void part_set_end(const struct range *r, const struct client *client,
 	part->end_offset = part->tail_offset = end_offset == BOUNDS_NO_END ? -1 : end_offset;
 	part->had_end = end_offset <= b->log_end_offset;
 	part->hidden = part->had_end ? b->hidden : HIDDEN_NOTHING;
+	part->has_append_time = b->has_append_time;
 	part->streak_count = 0;
 }
 
@@ -308,6 +309,8 @@ static int range_bound_between(struct range *r, struct admin_batch *batch, struc
 	int rc = bounds_list_logs(batch, r->read_committed, parts, count, err);
 	int64_t deadline_ms = 0;
 
+	if (rc == 0 && r->times.has_end && time_window_tests(&r->times) && until.kind != PLACE_NONE)
+		rc = bounds_find_append_time(batch, parts, count, err);
 	if (rc < 0)
 		return rc;
 	do {

@@ -15,6 +15,7 @@ struct range_part {
 	bool is_done;          /* that end is reached */
 	bool is_paused;        /* and fetching is paused */
 	bool had_end;          /* the partition had reached end_offset when that was set */
+	bool has_append_time;  /* as in struct bounds */
 	enum hidden hidden;    /* by an open transaction at tail_offset */
 	int32_t streak_count;  /* for time_window_is_passed() */
 	struct uuid topic_id;  /* that the offsets belong to; zero: not known */

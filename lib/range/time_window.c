@@ -20,7 +20,7 @@ bool time_window_is_passed(const struct time_window *w, int32_t *streak_count, i
 		*streak_count = 0;
 	else if (*streak_count < TIME_STREAK_COUNT)
 		(*streak_count)++;
-	return is_log_append_time ||
+	return (w->rule != TIMES_EXACT && is_log_append_time) ||
 	       (w->rule == TIMES_TESTED && *streak_count == TIME_STREAK_COUNT);
 }
 

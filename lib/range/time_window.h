@@ -17,7 +17,8 @@
 enum time_rule {
 	TIMES_AS_POSITIONS, /* a time stands for the first record that has reached it */
 	TIMES_TESTED,       /* records that are very late may be missed */
-	TIMES_EXACT,        /* tested, to the end of the log */
+	TIMES_DECLARED,     /* tested, to the end of the log unless the topic has LogAppendTime */
+	TIMES_EXACT,        /* tested, to the end of any log */
 };
 
 struct time_window {
@@ -54,8 +55,8 @@ static inline bool time_window_ends_early(const struct time_window *w)
 }
 
 /* Call for each record of a partition, whose `streak_count` starts at 0. Returns whether the rest
- * of the partition need not be read: the broker assigns its timestamps, which therefore only grow,
- * or the rule lets a streak end it. The streak is counted under any rule. */
+ * of the partition need not be read, as far as the rule allows: the broker assigns its timestamps,
+ * which therefore only grow, or a streak ends it. The streak is counted under any rule. */
 bool time_window_is_passed(const struct time_window *w, int32_t *streak_count, int64_t timestamp,
 			   bool is_log_append_time);
 

@@ -244,7 +244,7 @@ ALL="consumer search latest group count analyze cat wait"
 	cell "$columns" "1 2 3" 0 "" --until "@$(ms 40)" --no-exact-times
 }
 
-@test "rules: a time range ends at the first later record that the broker has timestamped" {
+@test "rules: a time range ends at once only while the topic has LogAppendTime" {
 	# A config takes effect a moment after the command.
 	has_type() { write 9 && k consumer "$T" --offset -1 --exit --json | grep -q "$1"; }
 	use_type()
@@ -257,7 +257,10 @@ ALL="consumer search latest group count analyze cat wait"
 	use_type LogAppendTime
 	use_type CreateTime
 	write 3
-	cell "consumer search count analyze cat" "1 2" 0 "" --until "@$(ms 5)"
+	cell "consumer search count analyze cat" "1 2 3" 0 "" --until "@$(ms 5)"
+	use_type LogAppendTime
+	cell "consumer search count analyze" "1 2" 0 "" --until "@$(ms 5)"
+	cell "consumer search count analyze cat" "1 2 3" 0 "" --until "@$(ms 5)" --exact-times
 }
 
 @test "rules: what is held in memory is bounded by the process's limit" {

@@ -80,14 +80,22 @@ int walk_enter(struct walk *w, const struct consumer_batch *batch, struct err *e
 	return 0;
 }
 
+enum time_rule walk_time_rule(const struct run *run, bool exact_times)
+{
+	if (!exact_times)
+		return TIMES_TESTED;
+	return opt_given(run, "exact-times") ? TIMES_EXACT : TIMES_DECLARED;
+}
+
 bool walk_test_time(struct walk *w, const struct record *r)
 {
 	struct range_part *part = w->part;
 
-	/* --tail sizes its next window by end_offset. */
+	/* --tail sizes its next window by end_offset. A topic's timestamp type can be altered, so
+	 * both its config and the batch must have LogAppendTime. */
 	if (part && part->had_end && !w->range.is_tail &&
 	    time_window_is_passed(&w->range.times, &part->streak_count, r->timestamp,
-				  w->view.is_log_append_time))
+				  part->has_append_time && w->view.is_log_append_time))
 		part->end_offset = r->offset + 1;
 	return time_window_contains(&w->range.times, r->timestamp);
 }
@@ -107,7 +115,7 @@ void walk_label_progress(const struct walk *w, struct progress *p)
 	const struct range_part *part;
 	bool has_streak = false;
 
-	if (!p->is_on || clock_mono_ms() < p->redraw_ms || w->range.times.rule != TIMES_EXACT)
+	if (!p->is_on || clock_mono_ms() < p->redraw_ms || w->range.times.rule == TIMES_TESTED)
 		return;
 	MAP_FOREACH (&w->range.parts, part, struct range_part, key.node) {
 		const int64_t position = consumer_position(

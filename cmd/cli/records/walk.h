@@ -32,6 +32,9 @@
 		 "consecutive records lie over a minute past the end time."}
 /* clang-format on */
 
+/* The rule that this option selects for a run that tests timestamps. */
+enum time_rule walk_time_rule(const struct run *run, bool exact_times);
+
 struct walk_options {
 	const struct run *run;
 	struct client *client;

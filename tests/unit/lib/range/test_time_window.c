@@ -45,9 +45,11 @@ static void test_only_an_unbroken_streak_ends_a_tested_window(void **state UNUSE
 
 static void test_log_append_time_ends_a_window_at_once(void **state UNUSED)
 {
-	struct time_window w = window_until(TIMES_EXACT);
+	const struct time_window exact = window_until(TIMES_EXACT);
+	struct time_window w = window_until(TIMES_DECLARED);
 	int32_t streak_count = 0;
 
+	assert_false(time_window_is_passed(&exact, &streak_count, FAR_MS, true));
 	assert_false(time_window_is_passed(&w, &streak_count, END_MS - 1, true));
 	assert_true(time_window_is_passed(&w, &streak_count, END_MS, true));
 	w.has_end = false;
