@@ -10,7 +10,7 @@
 /* Of terms and path steps. The first bounds all recursion over a program or its paths, and the
  * second that over its opaque part. */
 #define JQ_SYNTAX_SIZE_MAX 400
-#define JQ_OPAQUE_SIZE_MAX 5000
+#define JQ_OPAQUE_SIZE_MAX 2000
 #define JQ_INDEX_MAX 1000000
 
 enum precedence { PIPE, COMMA, ALTERNATIVE, ASSIGNMENT, OR, AND, COMPARISON, SUM, PRODUCT };
@@ -526,6 +526,19 @@ static const struct jq_operator *parse_operator(struct parser *p, enum precedenc
 	return NULL;
 }
 
+/* Whether it adds a constant to a list that ends with one of the same type. The opaque tree omits
+ * that, so a list of ids may have any length. */
+static bool expr_extends_list(const struct jq_expr *expr)
+{
+	if (expr->kind != JQ_COMMA || expr->left->kind != JQ_COMMA)
+		return false;
+
+	const struct jq_expr *last = expr->left->right, *added = expr->right;
+
+	return last->kind == JQ_LITERAL && added->kind == JQ_LITERAL &&
+	       last->literal.type == added->literal.type;
+}
+
 static struct jq_expr *parse_expr(struct parser *p, enum precedence lowest)
 {
 	struct jq_expr *expr = parse_term(p);
@@ -548,6 +561,10 @@ static struct jq_expr *parse_expr(struct parser *p, enum precedence lowest)
 		if (!expr->right)
 			return NULL;
 		expr_finish(p, expr, expr->left->source.data);
+		if (p->is_opaque && expr_extends_list(expr)) {
+			expr = expr->left;
+			p->size--;
+		}
 	}
 	return expr;
 }
@@ -559,10 +576,13 @@ static struct jq_expr *parse_stages(struct parser *p)
 
 	if (expr && parse_operator(p, PIPE)) {
 		expr = expr_new(p, JQ_PIPE, expr);
-		expr->right = parse_stages(p);
-	} else if (parser_peek(p) != '\0') {
-		expr = NULL;
+		expr->right = is_opaque ? parse_expr(p, PIPE) : parse_stages(p);
+		if (!is_opaque)
+			return expr;
+		expr = expr->right ? expr : NULL;
 	}
+	if (parser_peek(p) != '\0')
+		expr = NULL;
 	if (expr && !is_opaque)
 		return expr;
 

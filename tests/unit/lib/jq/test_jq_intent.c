@@ -45,12 +45,28 @@ static void a_long_list_is_still_a_condition([[maybe_unused]] void **state)
 	struct out text = {.max = 1 << 20};
 
 	out_text(&text, ".id | IN(0");
-	for (int i = 1; i < 2000; i++) {
+	for (int i = 1; i < 9000; i++) {
 		out_printf(&text, ", %d", i);
 	}
 	out_bytes(&text, ")", sizeof(")"));
 	assert_true(jq_intent_of((const char *)text.data).is_condition);
 	out_fini(&text);
+}
+
+static void a_deep_program_does_not_exhaust_the_stack([[maybe_unused]] void **state)
+{
+	static const char *const steps[] = {". | ", ".a, ", "f(", "[", "-"};
+
+	for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
+		struct out text = {.max = 1 << 20};
+
+		for (int depth = 0; depth < 30000; depth++) {
+			out_text(&text, steps[i]);
+		}
+		out_bytes(&text, ".", sizeof("."));
+		assert_true(jq_intent_of((const char *)text.data).can_drop);
+		out_fini(&text);
+	}
 }
 
 static void an_edit_cannot_drop([[maybe_unused]] void **state)
@@ -97,6 +113,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_condition_is_recognized_in_any_syntax),
 		cmocka_unit_test(a_long_list_is_still_a_condition),
+		cmocka_unit_test(a_deep_program_does_not_exhaust_the_stack),
 		cmocka_unit_test(an_edit_cannot_drop),
 		cmocka_unit_test(only_a_test_of_the_input_provides_for_null),
 		cmocka_unit_test(a_selection_cannot_edit),
