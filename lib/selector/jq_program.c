@@ -13,6 +13,7 @@
 #include "jq/jq_schema.h"
 #include "jq/jq_value.h"
 #include "output/print.h"
+#include "schema/record_id.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -584,6 +585,21 @@ static int jq_program_check_text(const struct jq_program *p, struct str text, st
 		       json_check(text, &why) < 0 ? why.text : "invalid JSON");
 }
 
+/* So would serialized data that the options leave undecoded. For a `value` that is not JSON. */
+static int jq_program_check_passed(const struct jq_program *p, const struct record_view *view,
+				   const struct serde_text *value, struct err *err)
+{
+	const bool edits_members = p->intent.can_edit && p->intent.read == JQ_SUBJECT_MEMBER;
+	const bool is_decoded = serde_has(p->options.serde, SERDE_VALUE) && !value->is_stored;
+
+	if (p->use != JQ_USE_ACT || !p->has_passed || !edits_members || is_decoded ||
+	    !record_id_is_present(view->record, SERDE_VALUE))
+		return 0;
+	return err_set(err, E_MALFORMED,
+		       "the value seems to have a schema id and was not decoded, so it would pass "
+		       "unedited; it needs the registry that has its schema");
+}
+
 /* Evaluates the expression with libjq, on p->reduced unless that is null. */
 static int jq_program_interpret(struct jq_program *p, const struct record_view *view,
 				const struct serde_text *key, const struct serde_text *whole,
@@ -608,6 +624,8 @@ static int jq_program_interpret(struct jq_program *p, const struct record_view *
 	rc = jq_program_start(p, input, err);
 	if (rc == 0)
 		rc = jq_program_collect(p, view, value, err);
+	if (rc == 0 && is_text)
+		rc = jq_program_check_passed(p, view, whole, err);
 
 	const struct str rounded = jq_rounding_find(p->rounding);
 

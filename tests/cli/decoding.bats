@@ -189,6 +189,19 @@ all_select()
 	[ "$(k consumer "$T-bytes" --exit -f %o)" = 01 ]
 }
 
+@test "decoding: no option lets a mask pass on what was not decoded" {
+	k producer "$T" <<<'{"id":1,"email":"a"}'
+	k producer "$T" --value-format hex <<<007fffffff04
+	for option in --no-registry --value-format=auto; do
+		run -1 k copy "$T" "$T-$RANDOM$RANDOM" --jq 'del(.email?)' "$option"
+		out_has "would pass unedited"
+	done
+	k copy "$T" "$T-masked" --jq 'del(.email?)' --value-format auto --dead-letter "$T-dead"
+	[ "$(k consumer "$T-masked" --exit)" = '{"id":1}' ]
+	k copy "$T" "$T-selected" --jq 'select(.id? // true)' --no-registry
+	[ "$(k consumer "$T-selected" --exit -f %o)" = 01 ]
+}
+
 @test "decoding: a sum of decimals keeps their scale" {
 	k producer "$T" --value-format avro --value-schema "$ORDER" <<<'{"id":1,"amount":463.34}'
 	k copy "$T" "$T-to" --jq '.amount += 4.95'
