@@ -33,6 +33,7 @@ struct link {
 	/* These two are the source's numbers. */
 	int visited_version; /* link_advance() has dealt with all up to it */
 	int newest_version;  /* that the target is known to have */
+	int added_version;   /* the target's number of the last that this link has registered */
 	bool has_tried_level;
 	bool owns_level; /* nobody had configured the target's subject */
 	bool has_draft;  /* a dry transfer would have added a version */
@@ -60,8 +61,8 @@ static int version_find(struct subject_transfer *t, struct link *link, const str
 			bool with_metadata, struct transferred *out, struct err *err);
 static int version_add(struct subject_transfer *t, struct link *link, const struct schema *schema,
 		       int version, struct transferred *out, struct err *err);
-static int link_advance(struct subject_transfer *t, struct link *link, int last_version,
-			struct err *err);
+static int link_advance(struct subject_transfer *t, struct link *link, int needed_version,
+			int last_version, struct err *err);
 
 struct subject_transfer *subject_transfer_new(const struct subject_transfer_options *options)
 {
@@ -252,7 +253,7 @@ static int reference_translate(struct subject_transfer *t, struct link *parent,
 	struct transferred found = {.version = (int)json_integer_value(known)};
 
 	if (!known && registers) {
-		rc = ignore_refusal(link_advance(t, link, version, err), err);
+		rc = ignore_refusal(link_advance(t, link, version, version, err), err);
 		if (rc == 0)
 			rc = version_add(t, link, schema, version, &found, err);
 	} else if (!known) {
@@ -383,6 +384,21 @@ static bool body_refers_to_draft(const json_t *body)
 	return false;
 }
 
+/* A registry that does not report its mode is taken to be writable. */
+static int mode_check(struct subject_transfer *t, const struct link *link, struct err *err)
+{
+	const char *path = path_of(t, "/mode/", link->target, "?defaultToGlobal=true");
+	json_t *response = NULL;
+	int rc = ignore_refusal(schemas_call(t->options.target, "GET", path, NULL, &response, err),
+				err);
+	const char *mode = json_string_value(json_object_get(response, "mode"));
+
+	if (mode && strcmp(mode, "READWRITE") != 0)
+		rc = err_set(err, E_INVALID, "the schema registry is in %s mode", mode);
+	json_decref(response);
+	return rc;
+}
+
 /* Instead of a registration. The target can judge only the first version that it would get. */
 static int version_check(struct subject_transfer *t, struct link *link, const json_t *body,
 			 struct err *err)
@@ -390,11 +406,13 @@ static int version_check(struct subject_transfer *t, struct link *link, const js
 	const char *path =
 		path_of(t, "/compatibility/subjects/", link->target, "/versions?verbose=true");
 	json_t *response = NULL;
-	int rc = 0;
 
 	if (link->has_draft)
 		return 0;
-	if (link->state != LINK_MISSING && !body_refers_to_draft(body))
+
+	int rc = mode_check(t, link, err);
+
+	if (rc == 0 && link->state != LINK_MISSING && !body_refers_to_draft(body))
 		rc = ignore_refusal(
 			schemas_call(t->options.target, "POST", path, body, &response, err), err);
 	if (json_is_false(json_object_get(response, "is_compatible"))) {
@@ -436,12 +454,42 @@ static int version_register(struct subject_transfer *t, struct link *link, const
 	t->options.note(t->options.ctx,
 			arena_printf(&t->scratch, "registered schema %d for subject %s", out->id,
 				     link->target));
+	link->added_version = out->version;
 	if (version < link->newest_version || link_has_deleted(link, version)) {
 		const struct deletion deletion = {t->deletions, link->target, out->version};
 
 		t->deletions = arena_memdup(&t->scratch, &deletion, sizeof(deletion));
 	}
 	return 0;
+}
+
+static int version_delete(struct subject_transfer *t, const char *subject, int version,
+			  struct err *err)
+{
+	const char *rest = arena_printf(&t->scratch, "/versions/%d", version);
+
+	return http_session_retract(schemas_http(t->options.target),
+				    path_of(t, "/subjects/", subject, rest), err);
+}
+
+/* The source has returned to the schema of an earlier version, which the target numbers `found`. A
+ * registry gives a schema one live version, so that must go unless it can serve as the latest.
+ * Returns whether it has gone. */
+static bool version_make_way(struct subject_transfer *t, const struct link *link, int found)
+{
+	bool is_outdated = found < link->added_version;
+
+	for (struct deletion **d = &t->deletions; *d; d = &(*d)->next) {
+		if ((*d)->version == found && strcmp((*d)->subject, link->target) == 0) {
+			*d = (*d)->next;
+			is_outdated = true;
+			break;
+		}
+	}
+	if (!is_outdated || version_delete(t, link->target, found, &(struct err){0}) < 0)
+		return false;
+	json_object_clear(t->references);
+	return true;
 }
 
 /* Makes the schema a live version of the target's subject until the end of the call. `version` is
@@ -457,6 +505,9 @@ static int version_add(struct subject_transfer *t, struct link *link, const stru
 	if (rc == 0 && !is_missing) {
 		rc = version_look_up(t, link, body, false, out, err);
 		is_missing = rc == E_NOT_FOUND;
+		if (rc == 0 && link->state == LINK_CREATED && version > link->newest_version &&
+		    !link_has_deleted(link, version))
+			is_missing = version_make_way(t, link, out->version);
 	}
 	if (is_missing) {
 		*err = (struct err){0};
@@ -498,27 +549,41 @@ static int link_list_source(struct subject_transfer *t, struct link *link, struc
 	return 0;
 }
 
-/* Raises `newest_version` to what the target has. */
-static int link_find_newest(struct subject_transfer *t, struct link *link, struct err *err)
+/* Finds where an existing subject continues: after the newest version that it has, or at that
+ * version if it lacks its metadata. A subject with only a history of its own continues at
+ * `needed_version`, since it might accept an older one as its latest and then refuse that. */
+static int link_find_start(struct subject_transfer *t, struct link *link, int needed_version,
+			   struct err *err)
 {
 	for (size_t i = json_array_size(link->live_versions); i-- > 0;) {
 		const int version = versions_at(link->live_versions, i);
-		const struct schema *schema;
+		const struct schema *schema = NULL;
 		struct transferred found;
 
 		if (version <= MAX(link->visited_version, link->newest_version))
-			break;
+			return 0;
 
 		int rc = schemas_by_version(t->options.source, link->source, version, &schema, err);
 
 		if (rc == 0)
 			rc = version_find(t, link, schema, true, &found, err);
-		if (rc == 0)
+		if (rc == 0) {
 			link->newest_version = version;
-		else if (rc != E_NOT_FOUND && rc != E_INVALID)
+			return 0;
+		}
+		if (rc == E_NOT_FOUND && schema && schema->metadata) {
+			*err = (struct err){0};
+			rc = version_find(t, link, schema, false, &found, err);
+		}
+		if (rc == 0) {
+			link->newest_version = version - 1;
+			return 0;
+		}
+		if (rc != E_NOT_FOUND && rc != E_INVALID)
 			return rc;
 		*err = (struct err){0};
 	}
+	link->visited_version = MAX(link->visited_version, needed_version - 1);
 	return 0;
 }
 
@@ -556,8 +621,8 @@ static int link_add_versions(struct subject_transfer *t, struct link *link, cons
 
 /* Transfers the versions up to `last_version`, or to the source's latest. A new subject also gets
  * the soft-deleted ones among them: with the same numbers, its referrers keep their GUIDs. */
-static int link_advance(struct subject_transfer *t, struct link *link, int last_version,
-			struct err *err)
+static int link_advance(struct subject_transfer *t, struct link *link, int needed_version,
+			int last_version, struct err *err)
 {
 	if (last_version <= link->visited_version)
 		return 0;
@@ -571,7 +636,7 @@ static int link_advance(struct subject_transfer *t, struct link *link, int last_
 	last_version = MIN(last_version, versions_at(link->live_versions, count - 1));
 	rc = link_inspect(t, link, err);
 	if (rc == 0 && link->state == LINK_EXISTING) {
-		rc = link_find_newest(t, link, err);
+		rc = link_find_start(t, link, needed_version, err);
 		versions = json_incref(link->live_versions);
 	} else if (rc == 0) {
 		rc = versions_list(t, t->options.source, link->source, true, &versions, err);
@@ -586,12 +651,9 @@ static int link_advance(struct subject_transfer *t, struct link *link, int last_
 static int transfer_finish(struct subject_transfer *t, int rc)
 {
 	for (const struct deletion *d = t->deletions; d; d = d->next) {
-		const char *rest = arena_printf(&t->scratch, "/versions/%d", d->version);
 		struct err why = {0};
 
-		if (http_session_retract(schemas_http(t->options.target),
-					 path_of(t, "/subjects/", d->subject, rest), &why) < 0 &&
-		    why.code != E_NOT_FOUND)
+		if (version_delete(t, d->subject, d->version, &why) < 0 && why.code != E_NOT_FOUND)
 			warning(WARN_EVENT,
 				"version %d of subject %s is outdated in the source, but cannot be "
 				"soft-deleted: %s",
@@ -618,7 +680,7 @@ int subject_transfer_subject(struct subject_transfer *t, struct subject_names na
 	if (http_session_is_read_only(schemas_http(t->options.target)))
 		rc = err_set(err, E_AUTH, "the schema registry has protect=read-only");
 	else
-		rc = link_advance(t, link, INT_MAX, err);
+		rc = link_advance(t, link, 0, INT_MAX, err);
 	*is_owned |= link->state == LINK_CREATED;
 	return transfer_finish(t, rc);
 }
@@ -759,7 +821,8 @@ static int transfer_for_record(struct subject_transfer *t, struct subject_names 
 		/* The later versions of another topic's subject do not concern this one. */
 		const bool is_whole = origin.relation != RELATION_OTHER_TOPIC;
 
-		rc = link_advance(t, link, is_whole ? INT_MAX : origin.version, err);
+		rc = link_advance(t, link, origin.version, is_whole ? INT_MAX : origin.version,
+				  err);
 		rc = ignore_refusal(rc, err);
 	}
 	if (rc == 0)

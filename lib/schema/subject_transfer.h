@@ -2,8 +2,9 @@
  *
  * A subject travels with its versions in order, their references and metadata, and its
  * compatibility level if it is new to the target. An existing subject gets only the versions after
- * the newest that it has. The target's latest version is the source's: an older or soft-deleted
- * version that is needed out of order is registered and then soft-deleted, so its id resolves.
+ * the newest that it has; if it has none, those from the first that is needed. The target's latest
+ * version is the source's: an older or soft-deleted version that is needed out of order is
+ * registered and then soft-deleted, so its id resolves.
  *
  * Every call is idempotent, and may be repeated after a failure. Errors are those of
  * schemas_call(). Calls block. One thread. */

@@ -209,6 +209,50 @@ copied() { on test consumer "$T-$1" --from-beginning -e -q | paste -sd ' '; }
 	run -1 copy other
 	out_has "subject $T-other-value"
 	[ "$(versions test "$T-other-value") $(level test "$T-other-value")" = "z BACKWARD" ]
+
+	api test PUT /mode '{"mode":"READONLY"}'
+	is_silent copy to --group again --offset beginning --dry-run
+	run -1 copy new --dry-run
+	out_has "subject $T-new-value: the schema registry is in READONLY mode"
+}
+
+@test "copy: an older version does not displace what an existing subject has" {
+	local name owned='.metadata.properties.owner = "billing"'
+
+	subjects
+	api prod PUT /config '{"compatibility":"FORWARD"}'
+	version prod "$T-value" a "$owned"
+	send "$(version prod "$T-value" "a b" "$owned")" 0204
+	version test "$T-own-value" "a b" '.schema.doc = "Ours."'
+	version test "$T-bare-value" "a b"
+	for name in own bare; do
+		is_silent copy "$name"
+		[ "$(versions test "$T-$name-value")" = "ab ab" ]
+	done
+
+	# The records of a version that the target has without its metadata keep that id.
+	version test "$T-both-value" a
+	api test PUT "/config/$T-both-value" '{"compatibility":"FORWARD"}'
+	version test "$T-both-value" "a b"
+	api test PUT "/config/$T-both-value" '{"compatibility":"BACKWARD"}'
+	send "$(version prod "$T-value" a "$owned")" 06
+	is_silent copy both --offset 1
+	[ "$(versions test "$T-both-value")" = "a ab ab" ]
+}
+
+@test "copy: a schema that the source has registered again stays live, and is the latest" {
+	subjects
+	send "$(version prod "$T-value" a)" 02
+	version prod "$T-value" "a b?"
+	version prod "$T-value" a '.version = -1'
+	is_silent copy back
+	[ "$(versions test "$T-back-value")" = "ab a" ]
+	[ "$(copied back)" = '{"a":1}' ]
+
+	api prod DELETE "/subjects/$T-value/versions/1"
+	api prod DELETE "/subjects/$T-value/versions/2"
+	is_silent copy again
+	[ "$(versions test "$T-again-value")" = a ]
 }
 
 @test "copy: a key keeps the id that the target has for its schema without metadata" {
