@@ -1,8 +1,10 @@
 /* Nodes are recognized by their fetches: every node fetches the metadata from the active
- * controller, and followers fetch from brokers. Neither is possible without CLUSTER_ACTION. */
+ * controller, and followers fetch from brokers. A single node never fetches, but sends itself the
+ * checks of transactions and its login probe. All of these need CLUSTER_ACTION. */
 #include "api/describe_access.h"
 
 #include "api/describe_activity.h"
+#include "base/affix.h"
 #include "clients/client_table.h"
 #include "request/authorize.h"
 #include "request/controller_request.h"
@@ -10,8 +12,11 @@
 #include "wire/access.h"
 #include "wire/codec.h"
 
+#include <stdio.h>
+
 enum {
 	FETCH_REPLICA_STATE_VERSION = 15,
+	TXN_CHECK_VERSION = 4, /* the first AddPartitionsToTxn for brokers */
 	HOST_TEXT_MAX = 64,
 	/* Later requests of the connection wait for this one, so it gives up before the client. */
 	CONTROLLER_TIMEOUT_US = 3 * 1000 * 1000,
@@ -28,16 +33,36 @@ struct access_call {
 	struct access_gathering *gathering;
 };
 
-void access_note_fetch(const struct request *r)
+/* The id of the node that the request claims to come from, or a negative number. */
+static int32_t claimed_node_id(const struct request *r)
 {
-	const struct fetch_request *body = r->body;
-	const struct shard *shard = r->shard;
-	struct node_login login = {body->replica_id, r->listener_type, r->principal,
-				   r->client_host};
+	if (r->api->key == API_FETCH) {
+		const struct fetch_request *body = r->body;
 
-	if (r->version >= FETCH_REPLICA_STATE_VERSION)
-		login.node_id = body->replica_state.replica_id;
-	if (login.node_id < 0 || !shard->broker->authorizer || !shard->clients || !shard->image)
+		return r->version >= FETCH_REPLICA_STATE_VERSION ? body->replica_state.replica_id
+								 : body->replica_id;
+	}
+	if (r->api->key != API_ADD_PARTITIONS_TO_TXN || r->version < TXN_CHECK_VERSION)
+		return -1;
+
+	int32_t own_id = r->shard->broker->node_id;
+	char prefix[sizeof("broker--2147483648-")];
+
+	(void)snprintf(prefix, sizeof(prefix), "broker-%d-", own_id);
+	return str_starts_with(r->client_id, str_of(prefix)) ? own_id : -1;
+}
+
+void access_note_request(const struct request *r)
+{
+	const struct shard *shard = r->shard;
+
+	if (!shard->broker->authorizer || !shard->clients || !shard->image)
+		return;
+
+	const struct node_login login = {claimed_node_id(r), r->listener_type, r->principal,
+					 r->client_host};
+
+	if (login.node_id < 0)
 		return;
 
 	struct node_table *nodes = client_table_nodes(shard->clients);

@@ -4,8 +4,8 @@
 
 #include "request/request.h"
 
-/* Remembers the sender of a Fetch, on any listener, if it is a node. */
-void access_note_fetch(const struct request *r);
+/* Remembers the sender of a request, on any listener, if it is recognizably a node. */
+void access_note_request(const struct request *r);
 
 /* Sets the response's Activity or error, and holds the request until it is complete. */
 void describe_access(struct request *r, bool of_controller);

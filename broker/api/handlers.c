@@ -80,8 +80,7 @@ int request_handle(struct request *r, size_t header_bytes, struct err *err)
 	r->body_bytes = r->arena.total_bytes;
 	r->response = message_new(r->api->response, &r->arena);
 	request_hold(r); /* it must not be gone before its time is known */
-	if (r->api->key == API_FETCH)
-		access_note_fetch(r);
+	access_note_request(r);
 	if (request_is_allowed(r))
 		api_handler_of(r->api, r->listener_type)(r);
 	if (r->is_timed)

@@ -1,4 +1,4 @@
-/* The principals and addresses from which other nodes have fetched at one shard.
+/* The principals and addresses with which nodes have sent requests to one shard.
  *
  * A node has a row for each type of listener, which is valid until the node registers as a new
  * process or is unregistered. Only registered nodes get rows, so the image bounds the table.

@@ -6,6 +6,7 @@
 #include "shard/channel.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #define SAY_PLACE "broker/server"
 
@@ -62,7 +63,10 @@ static void login_probe_send(struct timer *timer)
 	struct login_probe *probe = CONTAINER_OF(timer, struct login_probe, timer);
 	const struct image_endpoint *e = probe->endpoint;
 	struct add_partitions_to_txn_request body;
+	char client_id[64];
 
+	snprintf(client_id, sizeof(client_id), "broker-%d-login-probe",
+		 probe->shard->broker->node_id);
 	/* Empty, so that it only tests the authorization. */
 	WIRE_INIT(add_partitions_to_txn_request, &body);
 	probe->channel = channel_new(&(struct channel_options){
@@ -71,7 +75,7 @@ static void login_probe_send(struct timer *timer)
 		.port = e->port,
 		.listener = e->name,
 		.security_protocol = e->security_protocol,
-		.client_id = "broker-login-probe",
+		.client_id = client_id,
 	});
 	probe->request = (struct channel_request){
 		.api = API_ADD_PARTITIONS_TO_TXN,

@@ -23,7 +23,7 @@ setup()
 teardown()
 {
 	[ "${#pids[@]}" -eq 0 ] || kill -9 "${pids[@]}"
-	[ ! -d source ] || "$support_dir/kavka-broker" stop "$PWD/source"
+	[ ! -d other ] || "$support_dir/kavka-broker" stop "$PWD/other"
 }
 
 start_cluster()
@@ -102,6 +102,7 @@ acl_count_is()
 	acl_count_is 0
 
 	passes root acls add "${nodes[@]}"
+	wait_for 60 acl_count_is 1
 	passes root acls add --cluster --operation Describe --allow-principal User:ann
 	wait_for 60 acl_count_is 2
 	refused "$NODES" root acls remove "${nodes[@]}"
@@ -132,6 +133,29 @@ acl_count_is()
 	passes root acls add --cluster --deny-principal 'User:*' --dry-run
 }
 
+@test "acls: a single node needs ClusterAction for its requests to itself" {
+	local own=(--cluster --allow-principal User:ANONYMOUS --operation Alter) single
+
+	single=$("$support_dir/kavka-broker" start "$PWD/other" "${OPEN_ACLS[@]}")
+	kav topics create orders --wait -b "$single"
+	echo a | kav producer orders --transactional-id t -b "$single"
+	run -1 kav acls add "${own[@]}" -b "$single"
+	out_has "$NODES"
+	kav acls add "${own[@]}" --operation ClusterAction -b "$single"
+}
+
+@test "acls: a client does not become a node by fetching as one" {
+	start_cluster "User:root;User:ANONYMOUS"
+	passes root acls add --cluster --allow-principal User:ann --operation Describe
+	wait_for 60 acl_count_is 1
+	run as bob api Fetch '{"replicaState": {"replicaId": 2}}' --json
+	out_has '"errorCode"'
+	as root api DescribeCluster '{"activityTables": -128}' --json | jq -r .activity |
+		base64 -d >report
+	grep -qa User:root report
+	run -1 grep -qa User:bob report
+}
+
 @test "acls: only those who may alter ACLs learn the nodes' principals" {
 	local report='{"activityTables": -128, "endpointType": 2}'
 
@@ -154,7 +178,7 @@ acl_count_is()
 	local source refusal="would take ClusterAction from the target's nodes: 'User:ANONYMOUS'"
 
 	start_cluster User:root
-	source=$("$support_dir/kavka-broker" start "$PWD/source" "${OPEN_ACLS[@]}" \
+	source=$("$support_dir/kavka-broker" start "$PWD/other" "${OPEN_ACLS[@]}" \
 		super.users=User:ANONYMOUS)
 	kav acls add --cluster --allow-principal User:ann -b "$source"
 	kav topics create orders --wait -b "$source"
