@@ -64,7 +64,8 @@ static int sender_open(struct console *c, const char *transactional_id, struct e
 		rc = producer_new(&s->producer, s->connection.client, &options, err);
 	if (rc == 0)
 		producer_resend_after_expiry(s->producer);
-	s->survey = (struct survey){.client = s->connection.client, .arena = &c->run->arena};
+	s->survey = (struct survey){
+		.client = s->connection.client, .producer = s->producer, .arena = &c->run->arena};
 	return rc;
 }
 

@@ -126,6 +126,7 @@ static int producing_start(struct producing *p, struct err *err)
 		rc = producer_new(&p->producer, p->connection.client, &options, err);
 	if (rc < 0)
 		return rc;
+	p->maker.survey.producer = p->producer;
 	p->txns.is_used = p->delivery.in_txn =
 		client_config_str(p->connection.config, CC_TRANSACTIONAL_ID) != NULL;
 	p->watch.fire = producing_watch;

@@ -6,7 +6,7 @@
 int hazards_read_sample(struct log_sample *sample, struct err *err)
 {
 	sample->parts_max = MAX(sample->parts_max, (size_t)SAMPLE_PARTS_MAX);
-	sample->record_count = SAMPLE_RECORD_COUNT;
+	sample->record_count = sample->oldest_count = SAMPLE_RECORD_COUNT;
 	return log_sample_read(sample, err);
 }
 

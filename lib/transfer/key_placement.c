@@ -5,6 +5,8 @@
 
 #define SAMPLE_PARTS_MAX 16
 #define SAMPLE_RECORD_COUNT 50
+/* Few enough that the newest records outvote them after a change of the hash. */
+#define SAMPLE_OLDEST_COUNT 10
 #define LEAD_KEYS_MIN 2
 #define PROOF_KEYS_MIN 8
 #define PROOF_PERCENT_MIN 90
@@ -12,6 +14,7 @@
 struct key_place {
 	struct key_place *next;
 	int32_t partition;
+	bool is_recent;
 };
 
 struct sampled_key {
@@ -40,22 +43,23 @@ static struct sampled_key *sampled_key_find(const struct key_placement *p, struc
 	return node ? CONTAINER_OF(node, struct sampled_key, node) : nullptr;
 }
 
-static bool sampled_key_is_in(const struct sampled_key *sampled, int32_t partition)
+static struct key_place *key_place_find(const struct sampled_key *sampled, int32_t partition)
 {
-	for (const struct key_place *at = sampled ? sampled->places : nullptr; at; at = at->next) {
+	for (struct key_place *at = sampled ? sampled->places : nullptr; at; at = at->next) {
 		if (at->partition == partition)
-			return true;
+			return at;
 	}
-	return false;
+	return nullptr;
 }
 
-void key_placement_add(struct key_placement *p, struct str key, int32_t partition)
+static struct key_place *key_place_add(struct key_placement *p, struct str key, int32_t partition)
 {
 	struct sampled_key *sampled = sampled_key_find(p, key);
+	struct key_place *known = key_place_find(sampled, partition);
 
 	/* A key that is updated often is no better evidence than any other. */
-	if (sampled_key_is_in(sampled, partition))
-		return;
+	if (known)
+		return known;
 	if (!sampled) {
 		sampled = arena_zalloc(&p->arena, sizeof(*sampled));
 		map_put(&p->keys, &sampled->node, str_dup(&p->arena, key).data, key.len);
@@ -67,6 +71,12 @@ void key_placement_add(struct key_placement *p, struct str key, int32_t partitio
 	p->place_count++;
 	for (size_t hash = KEY_PARTITIONER_JAVA; hash < ARRAY_LEN(p->match_counts); hash++)
 		p->match_counts[hash] += key_partition(hash, key, p->partition_count) == partition;
+	return sampled->places;
+}
+
+void key_placement_add(struct key_placement *p, struct str key, int32_t partition)
+{
+	key_place_add(p, key, partition)->is_recent = true;
 }
 
 static void key_placement_visit(void *ctx, struct str topic UNUSED, int32_t partition,
@@ -78,14 +88,22 @@ static void key_placement_visit(void *ctx, struct str topic UNUSED, int32_t part
 				  partition);
 }
 
+static void key_placement_visit_oldest(void *ctx, struct str topic UNUSED, int32_t partition,
+				       const struct record *r)
+{
+	if (r->key.len > 0)
+		key_place_add(ctx, (struct str){(const char *)r->key.data, r->key.len}, partition);
+}
+
 int key_placement_sample(struct key_placement *p, struct client *client, struct str topic,
 			 struct err *err)
 {
 	struct log_sample sample = {.client = client,
 				    .parts_max = SAMPLE_PARTS_MAX,
 				    .record_count = SAMPLE_RECORD_COUNT,
-				    .skips_oldest = true,
+				    .oldest_count = p->samples_oldest ? SAMPLE_OLDEST_COUNT : 0,
 				    .visit = key_placement_visit,
+				    .visit_oldest = key_placement_visit_oldest,
 				    .ctx = p};
 
 	for (int32_t i = 0; i < p->partition_count; i++)
@@ -121,16 +139,20 @@ int32_t key_placement_choose(const struct key_placement *p, struct str key)
 {
 	const enum key_partitioner hash = key_placement_partitioner(p);
 	const struct sampled_key *sampled = sampled_key_find(p, key);
+	const struct key_place *hashed =
+		key_place_find(sampled, key_partition(hash, key, p->partition_count));
 
-	if (!sampled || sampled_key_is_in(sampled, key_partition(hash, key, p->partition_count)))
+	if (!sampled || (hashed && hashed->is_recent))
 		return -1;
 
 	/* The sample arrives in any order, and every run must choose alike. */
 	int32_t lowest = INT32_MAX;
 
-	for (const struct key_place *at = sampled->places; at; at = at->next)
-		lowest = MIN(lowest, at->partition);
-	return lowest;
+	for (const struct key_place *at = sampled->places; at; at = at->next) {
+		if (at->is_recent)
+			lowest = MIN(lowest, at->partition);
+	}
+	return lowest == INT32_MAX ? -1 : lowest;
 }
 
 bool key_placement_is_regular(const struct key_placement *p)
@@ -142,7 +164,7 @@ bool key_placement_may_have(const struct key_placement *p, struct str key, int32
 {
 	if (key_placement_is_regular(p))
 		return false;
-	return !p->is_whole || sampled_key_is_in(sampled_key_find(p, key), partition);
+	return !p->is_whole || key_place_find(sampled_key_find(p, key), partition);
 }
 
 enum key_partitioner key_placement_proven(const struct key_placement *p, enum key_partitioner rival)

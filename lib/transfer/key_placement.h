@@ -19,6 +19,9 @@ struct client;
 
 struct key_placement {
 	int32_t partition_count;
+	/* Set before the sample, to add a few of the oldest records. Their keys are evidence about
+	 * the hashes, but may have moved since, so key_placement_choose() ignores them. */
+	bool samples_oldest;
 	bool is_whole; /* the sample has all of the topic's records */
 
 	/* private */

@@ -11,6 +11,12 @@
 /* Bounds the bytes where records are large, aborted or compacted away. */
 #define FETCH_ROUNDS_MAX 3
 
+/* Who gets the records of a range. */
+struct visitor {
+	log_sample_visit_fn *visit;
+	void *ctx;
+};
+
 void log_sample_add(struct log_sample *s, struct str topic, int32_t partition)
 {
 	s->parts = grow_array(s->parts, s->part_count, &s->part_cap, sizeof(*s->parts));
@@ -26,7 +32,7 @@ static int index_order(const void *left, const void *right)
 }
 
 static void sample_add_range(struct peek *peek, const struct position *part, int64_t offset,
-			     int64_t end_offset)
+			     int64_t end_offset, struct visitor *visitor)
 {
 	if (offset < end_offset)
 		peek->targets[peek->count++] = (struct peek_target){
@@ -34,6 +40,7 @@ static void sample_add_range(struct peek *peek, const struct position *part, int
 			.partition = part->partition,
 			.offset = offset,
 			.record_count = end_offset - offset,
+			.owner = visitor,
 		};
 }
 
@@ -41,8 +48,12 @@ static void sample_add_range(struct peek *peek, const struct position *part, int
 static int sample_plan(struct log_sample *s, struct peek *peek, struct arena *arena,
 		       struct err *err)
 {
+	struct visitor *newest = arena_alloc(arena, sizeof(*newest));
+	struct visitor *oldest = arena_alloc(arena, sizeof(*oldest));
 	size_t left_count = s->parts_max;
 
+	*newest = (struct visitor){s->visit, s->ctx};
+	*oldest = (struct visitor){s->visit_oldest ? s->visit_oldest : s->visit, s->ctx};
 	qsort(s->parts, s->part_count, sizeof(*s->parts), index_order);
 
 	struct position *starts = admin_log_bounds(arena, s->parts, s->part_count);
@@ -67,10 +78,9 @@ static int sample_plan(struct log_sample *s, struct peek *peek, struct arena *ar
 		if (has_error || start_offset >= end_offset)
 			continue;
 		s->omits_records |= tail_offset > start_offset;
-		sample_add_range(peek, &ends[i], tail_offset, end_offset);
-		if (!s->skips_oldest)
-			sample_add_range(peek, &ends[i], start_offset,
-					 MIN(start_offset + s->record_count, tail_offset));
+		sample_add_range(peek, &ends[i], tail_offset, end_offset, newest);
+		sample_add_range(peek, &ends[i], start_offset,
+				 MIN(start_offset + s->oldest_count, tail_offset), oldest);
 		left_count--;
 	}
 	return 0;
@@ -79,10 +89,10 @@ static int sample_plan(struct log_sample *s, struct peek *peek, struct arena *ar
 static void sample_visit(struct peek_target *t, const struct batch *b UNUSED,
 			 const struct record *r)
 {
-	const struct log_sample *sample = t->owner;
+	const struct visitor *visitor = t->owner;
 
 	if (r)
-		sample->visit(sample->ctx, t->topic, t->partition, r);
+		visitor->visit(visitor->ctx, t->topic, t->partition, r);
 }
 
 int log_sample_read(struct log_sample *sample, struct err *err)
@@ -92,6 +102,7 @@ int log_sample_read(struct log_sample *sample, struct err *err)
 	struct peek peek = {.client = sample->client,
 			    .visit = sample_visit,
 			    .fails_fast = true,
+			    .stops_at_quota = sample->stops_at_quota,
 			    .round_max = sample->record_count > 0 ? FETCH_ROUNDS_MAX : 0};
 	int rc;
 
@@ -101,8 +112,6 @@ int log_sample_read(struct log_sample *sample, struct err *err)
 	arena_init(&arena);
 	denials_begin_probe();
 	rc = sample_plan(sample, &peek, &arena, &ignored);
-	for (size_t i = 0; i < peek.count; i++)
-		peek.targets[i].owner = sample;
 	if (rc == 0 && peek.count > 0)
 		rc = peek_run(&peek, &ignored);
 	denials_end_probe();

@@ -7,14 +7,19 @@
 
 struct record;
 
+/* Borrows the record, and must not block: it runs in the client's loop. */
+typedef void log_sample_visit_fn(void *ctx, struct str topic, int32_t partition,
+				 const struct record *r);
+
 struct log_sample {
 	struct client *client;
 	/* Of the partitions with records, so many are read: those with the lowest indexes. */
 	size_t parts_max;
-	int64_t record_count; /* at each end of a partition; 0: all records */
-	bool skips_oldest;
-	/* Borrows the record, and must not block: it runs in the client's loop. */
-	void (*visit)(void *ctx, struct str topic, int32_t partition, const struct record *r);
+	int64_t record_count; /* the newest of each partition; 0: all records */
+	int64_t oldest_count; /* besides */
+	bool stops_at_quota;  /* as in peek.h */
+	log_sample_visit_fn *visit;
+	log_sample_visit_fn *visit_oldest; /* NULL: `visit` gets those too */
 	void *ctx;
 
 	bool is_complete;   /* afterwards: every wanted record was read */

@@ -201,6 +201,49 @@ live_key_count()
 	[ "$(live_key_count)" = 0 ]
 }
 
+@test "producer: a tombstone reaches an old key, although all newer ones fit the added partitions" {
+	kav_b topics create "$T" --partitions 2 --config cleanup.policy=compact --wait
+	seq -f 'old%g:x' 100 | put "$T" -K : -X partitioner=murmur2
+	kav_b topics alter "$T" --partitions 3 --wait
+	seq -f '%g:x' 300 | produce -K: --partitioner java
+	seq -f 'old%g' 100 | produce --tombstone
+	[ "$(live_key_count)" = 300 ]
+}
+
+@test "producer: an update goes to a key's newer partition after partitions were added" {
+	kav_b topics create "$T" --partitions 2 --config cleanup.policy=compact --wait
+	seq -f 'old%g:x' 12 | produce -K:
+	kav_b topics alter "$T" --partitions 3 --wait
+	{ seq -f 'old%g:y' 12 && seq -f '%g:x' 300; } | produce -K: --partitioner java
+	seq -f 'old%g:y' 12 | produce -K:
+	[ "$(got "$T" -f '%s %k %p\n' | grep ^y | sort -u | wc -l)" = 12 ]
+}
+
+@test "producer: tombstones in every partition do not hide the topic's hash" {
+	with_keys compact
+	seq -f 'other%g:x' 400 | put "$T" -K :
+	produce --key stray --value x --partition 0
+	produce --key stray --value x --partition 1
+	seq -f 'other%g' 60 | produce --tombstone
+	seq -f 'user%g:y' 60 | produce -K:
+	[ "$(got "$T" -f '%k %p\n' | grep ^user | sort -u | wc -l)" = 60 ]
+}
+
+@test "producer: a quota on fetches does not hold up a write" {
+	kav_b topics create "$T" --partitions 3 --wait
+	for partition in 0 1 2; do
+		seq -f '%01000g' 200 | produce --partition "$partition"
+	done
+	kav_b configs --alter --client "$T" --add-config consumer_byte_rate=1
+	has_quota() { kav_b configs --describe --client "$T" | grep -q consumer_byte_rate; }
+	wait_for 60 has_quota
+	# The throttle time is hours.
+	run -0 timeout 120 "$KAVKA_BIN" producer "$T" -b "$BROKER" --value last \
+		--command-property "client.id=$T"
+	out ''
+	got "$T" | grep -qx last
+}
+
 @test "producer: a dry run needs no broker to print tombstones" {
 	run -0 --separate-stderr kav producer "$T" -b 127.0.0.1:1 --tombstone --key k --dry-run
 	out $'k\tnull'

@@ -7,6 +7,8 @@
 #include "client/admin/admin_configs.h"
 #include "client/denials.h"
 #include "client/metadata_reuse.h"
+#include "client/producer/producer.h"
+#include "client/producer/producer_id.h"
 #include "schema/config.h"
 #include "transfer/log_sample.h"
 #include "transfer/targets.h"
@@ -71,6 +73,15 @@ static const struct client_config *survey_producer_config(const struct survey *s
 	return client_config_role(config) == CLIENT_PRODUCER ? config : nullptr;
 }
 
+/* For the first response from a broker; 0: the default. */
+static int64_t survey_timeout_ms(const struct survey *s)
+{
+	const struct client_config *config = survey_producer_config(s);
+	const int64_t timeout_ms = config ? client_config_int(config, CC_MAX_BLOCK_MS) : 0;
+
+	return s->is_optional ? MIN(timeout_ms, (int64_t)DESCRIBE_TIMEOUT_MS) : timeout_ms;
+}
+
 static int survey_report_outage(struct survey *s, const struct surveyed_topic *t,
 				const struct call *call, struct err *err)
 {
@@ -96,16 +107,17 @@ static int survey_describe(struct survey *s, struct surveyed_topic *t, struct er
 
 	arena_init(&arena);
 
-	const struct client_config *config = survey_producer_config(s);
 	struct metadata_request *request = admin_metadata_request(&arena, &t->name, 1);
 	struct call call = {.target = TO_ANY,
 			    .api_key = API_METADATA,
 			    .version_min = 4, /* AllowAutoTopicCreation */
 			    .request = request,
-			    .timeout_ms = config ? client_config_int(config, CC_MAX_BLOCK_MS) : 0,
+			    .timeout_ms = survey_timeout_ms(s),
 			    .is_probe = true};
 
 	request->include_topic_authorized_operations = true;
+	if (s->producer)
+		producer_request_id(s->producer);
 
 	int rc = client_call_all(s->client, &call, 1, err);
 	const struct metadata_response *response = call.response;
@@ -141,10 +153,11 @@ int survey_sample_formats(struct survey *s, struct str topic, struct err *err)
 	if (rc < 0 || t->is_sampled)
 		return rc;
 
+	const bool is_idle = !s->producer || producer_pending(s->producer) == 0;
 	struct log_sample sample = {.client = s->client,
 				    .parts_max = FORMAT_PARTS_MAX,
 				    .record_count = FORMAT_RECORD_COUNT,
-				    .skips_oldest = true,
+				    .stops_at_quota = is_idle,
 				    .visit = survey_visit,
 				    .ctx = t->parts};
 
@@ -288,6 +301,7 @@ int survey_placement(struct survey *s, struct str topic, const struct key_placem
 			/* An interrupted sample may have left keys. */
 			key_placement_fini(&t->placement);
 			key_placement_init(&t->placement, t->partition_count);
+			t->placement.samples_oldest = true;
 			rc = key_placement_sample(&t->placement, s->client, t->name, err);
 		}
 		if (rc < 0)

@@ -13,12 +13,14 @@
 #include "transfer/key_placement.h"
 
 struct client;
+struct producer;
 struct surveyed_topic;
 struct topic_configs;
 
 /* The caller zeroes it and sets the first part. */
 struct survey {
 	struct client *client;
+	struct producer *producer; /* on that client; may be NULL */
 	struct arena *arena;
 	bool is_optional; /* without a broker, it warns and knows nothing of any topic */
 

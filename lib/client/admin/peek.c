@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/topic_partition.h"
+#include "client/client_int.h"
 #include "wire/old_batch.h"
 
 #include <stdlib.h>
@@ -266,13 +267,15 @@ static int request_error(const struct call *call)
 static void request_done(struct call *call)
 {
 	const struct peek_request *q = call->owner;
+	const struct fetch_response *response = call->response;
 	struct peek *p = q->peek;
 	int error = request_error(call);
 
 	for (size_t i = 0; error && i < q->count; i++)
 		target_finish(p, q->targets[i], PEEK_FAILED, error);
 	if (!error)
-		request_take(q, call->response);
+		request_take(q, response);
+	p->is_throttled |= !error && p->stops_at_quota && response->throttle_time_ms > 0;
 	call_fini(call);
 	if (p->progress)
 		p->progress(p);
@@ -486,7 +489,22 @@ static bool peek_is_done(void *ctx)
 {
 	const struct peek *p = ctx;
 
-	return p->is_done;
+	return p->is_done || p->is_throttled;
+}
+
+/* A broker reads nothing more from a connection until its throttle time is over, not even requests
+ * that have another quota. */
+static void peek_reconnect(const struct peek *p)
+{
+	struct err why = {0};
+
+	err_set(&why, E_CLOSED, "a fetch has exceeded its quota");
+	for (const struct peek_target *t = p->targets; t < p->targets + p->count; t++) {
+		const struct node *n = t->fetch_count > 0 ? meta_node(p->client, t->leader) : NULL;
+
+		if (n && n->peers[LANE_MAIN] && n->peers[LANE_MAIN]->state == PEER_READY)
+			peer_reconnect(n->peers[LANE_MAIN], &why);
+	}
 }
 
 static void target_find_leader(struct peek *p, struct peek_target *t)
@@ -540,6 +558,10 @@ int peek_run(struct peek *p, struct err *err)
 		peek_resume(p);
 		rc = admin_batch_wait(&p->round, peek_is_done, p);
 		peek_stop(p);
+		if (p->is_throttled) {
+			peek_reconnect(p);
+			break;
+		}
 		if (rc < 0 || clock_mono_ms() - begun_ms >= admin_batch_patience_ms(&p->round) ||
 		    !peek_reopen_moved(p))
 			break;

@@ -77,6 +77,9 @@ struct peek {
 	bool skips_older;     /* than `since_ms`: such records are not counted */
 	int64_t since_ms;
 	bool fails_fast; /* as in admin_batch.h; peek_run() only */
+	/* peek_run() only: a quota ends it instead of delaying the client's other requests. The
+	 * connections are then renewed, so no request that is unsafe to repeat may be in flight. */
+	bool stops_at_quota;
 	/* Borrows each record that counts, and with NULL for `r` each marker or aborted batch that
 	 * is skipped; may be NULL. Of equal targets, only one is visited. */
 	void (*visit)(struct peek_target *t, const struct batch *b, const struct record *r);
@@ -104,7 +107,7 @@ struct peek {
 	struct timer timer;
 	size_t request_count, kept_bytes;
 	unsigned round_count;
-	bool is_done;
+	bool is_done, is_throttled;
 };
 
 /* Looks up the leaders, follows them if they move, and waits. A partition without a leader fails at

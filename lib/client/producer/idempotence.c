@@ -6,6 +6,7 @@
  * restarts all sequences, as soon as nothing is in flight and it is known of every other batch
  * whether it was written: under a new sequence it would be written twice. */
 #define SAY_PLACE "client/producer"
+#include "client/producer/producer_id.h"
 #include "client/producer/producer_int.h"
 
 #include "base/warning.h"
@@ -21,6 +22,12 @@ bool idempotence_is_ready(struct producer *p)
 	if (p->pid_state == PID_NONE)
 		idempotence_ask(p);
 	return false;
+}
+
+void producer_request_id(struct producer *p)
+{
+	if (!txn_is_used(p))
+		(void)idempotence_is_ready(p);
 }
 
 static void idempotence_ask(struct producer *p)
