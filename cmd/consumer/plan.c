@@ -165,6 +165,9 @@ int consumer_plan_init(struct consumer_plan *plan, struct run *run,
 	plan->is_snapshot = args->exit_at_end || plan->until.kind == PLACE_END;
 	plan->ends = plan_ends(plan);
 	plan->from = plan_start(plan, run, args);
+	/* With auto.offset.reset=latest, a restart would skip what the job has yet to read. */
+	if (args->restarts && plan->from.kind == PLACE_NONE)
+		plan->reset = "earliest";
 	if (!plan->reset)
 		plan->reset = plan_default_reset(plan, args);
 	plan->assigns = plan_assigns(plan, args);

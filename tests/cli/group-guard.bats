@@ -69,6 +69,7 @@ move_to() { kav_b groups reset --create "$T" --topic "$T" --to "$1" --execute >/
 	prints "" --offset 8
 	prints 2 --restart --grep 2
 	prints "" --grep 2
+	prints 3 --restart --grep 3 --command-property auto.offset.reset=latest
 	run -2 --separate-stderr kav_b consumer "$T" -G "$T" --restart
 	err_has "a supervisor would repeat it"
 	run -2 job --restart --no-commit
