@@ -279,7 +279,7 @@ static int keys_report(const struct copy_topic *t, enum job_key_verdict verdict,
 	case KEYS_OF_OTHERS:
 		return err_set(
 			err, E_INVALID,
-			"%.*s is compacted and has other writers, whose keys a filter on "
+			"%.*s is compacted and may have other writers, whose keys a filter on "
 			"values would delete; copy into a new topic, add --delete-keys if that "
 			"is intended, or add --keep-keys to leave the keys that stop passing",
 			STR(to));
@@ -312,8 +312,11 @@ static int keys_admit(struct copying *c, const struct copy_topic *t, struct grou
 		rival_count = rivals_find(c, t, groups, err);
 	if (rival_count < 0)
 		return rival_count;
-	facts.has_other_writers = to->is_shared || (target_has_records(to) &&
-						    (!facts.has_progress || rival_count > 0));
+
+	/* Only copies leave a trace. An application may write to a target that was given. */
+	const bool is_own = facts.has_progress && t->layout == LAYOUT_MIRRORED && rival_count == 0;
+
+	facts.has_other_writers = to->is_shared || (target_has_records(to) && !is_own);
 
 	const int rc = keys_report(t, job_decide_keys(&to->key_rule, &facts), err);
 

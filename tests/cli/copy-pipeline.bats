@@ -137,7 +137,7 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 		table "$T$option"
 		a producer "$T$option" --key theirs --value 3
 		set -- a copy "$T" "$T$option" --grep 9
-		refused "has other writers" "$@" --offset beginning
+		refused "may have other writers" "$@" --offset beginning
 		is_silent "$@" --offset beginning "$option"
 	done
 	put ours:1 theirs:2
@@ -202,18 +202,21 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 @test "copy: a filter begins to delete keys once both topics are compacted, if it is the only one" {
 	local name
 
-	a topics create "$T" -p 1 --wait
+	a topics create "$T" "$T-given" -p 1 --wait
 	put a:9 b:1
+	a producer "$T-given" --key a --value theirs
+	a copy "$T" "$T-given" --grep 9 --offset beginning
 	a copy "$T" "$T-own" --grep 9
 	a copy "$T" "$T-joined" --grep 9
 	a copy "$T" "$T-joined" --grep 1 --group "$T" --offset beginning
-	for name in "$T" "$T-own" "$T-joined"; do
+	for name in "$T" "$T-own" "$T-joined" "$T-given"; do
 		a configs --alter --topic "$name" --add-config cleanup.policy=compact
 	done
 	put a:1
 	is_silent a copy "$T" "$T-own" --grep 9
 	[ "$(log "$T-own")" = "a=9 a=" ]
-	refused "has other writers" a copy "$T" "$T-joined" --grep 9
+	refused "may have other writers" a copy "$T" "$T-joined" --grep 9
+	refused "may have other writers" a copy "$T" "$T-given" --grep 9
 }
 
 @test "copy: the target's keys are read outside of a transaction" {
