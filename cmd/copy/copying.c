@@ -28,6 +28,8 @@
 #define LOAD_MS 500
 /* How long a killed run keeps its partitions. This was Java's default before Kafka 3.0. */
 #define SESSION_TIMEOUT_MS "10000"
+/* The clients' default, for a broker whose group.min.session.timeout.ms is higher. */
+#define USUAL_SESSION_TIMEOUT_MS "45000"
 
 enum step { STEP_AGAIN, STEP_DONE, STEP_REPLAN };
 
@@ -63,7 +65,8 @@ static int copying_configure(struct copying *c, struct client_config *source,
 
 	if (rc == 0 && !c->options.avoids_group)
 		rc = client_config_set(source, "group.id", c->group.data, err);
-	if (rc == 0 && c->options.is_guarded && config_leaves_session(source))
+	c->has_short_session = c->options.is_guarded && config_leaves_session(source);
+	if (rc == 0 && c->has_short_session)
 		rc = client_config_set(source, "session.timeout.ms", SESSION_TIMEOUT_MS, err);
 	if (!c->options.group)
 		client_config_mark_default(source, CC_GROUP_ID);
@@ -177,6 +180,12 @@ int copying_run(struct copying *c, struct err *err)
 
 		if (rc == STEP_DONE && !copying_await_round(c))
 			break;
+		if (rc == E_KAFKA && err->kafka_error == KERR_INVALID_SESSION_TIMEOUT &&
+		    c->has_short_session) {
+			c->has_short_session = false;
+			rc = client_config_set(c->source.config, "session.timeout.ms",
+					       USUAL_SESSION_TIMEOUT_MS, err);
+		}
 		if (rc >= 0)
 			continue;
 		if (c->is_stopping || !retry_allows(&c->retry, err)) {

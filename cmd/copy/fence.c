@@ -11,17 +11,23 @@
 
 #include "base/java_string.h"
 
+/* Applications number their ids too, such as Flink's PREFIX-SUBTASK-CHECKPOINT. */
+static constexpr int64_t ID_TIME_MS_MIN = INT64_C(1000000000000);
+
 /* GROUP-PID-TIME without its numbers; empty for any other id. */
 static struct str id_stem(struct str id)
 {
-	for (int i = 0; i < 2; i++) {
+	static const int64_t minimums[] = {ID_TIME_MS_MIN, 1};
+
+	for (size_t i = 0; i < ARRAY_LEN(minimums); i++) {
 		const struct str whole = id;
 		int64_t number;
 
 		while (id.len > 0 && id.data[id.len - 1] != '-')
 			id.len--;
 		if (id.len == 0 ||
-		    !java_parse_long((struct str){id.data + id.len, whole.len - id.len}, &number))
+		    !java_parse_long((struct str){id.data + id.len, whole.len - id.len}, &number) ||
+		    number < minimums[i])
 			return STR_LIT("");
 		id.len--;
 	}
