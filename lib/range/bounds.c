@@ -13,6 +13,7 @@
 #include "base/warning.h"
 #include "client/admin/admin_configs.h"
 #include "client/admin/peek.h"
+#include "client/denials.h"
 #include "wire/errors.h"
 
 #define PROBE_WINDOW_BYTES (2 * BATCH_MARKER_BYTES)
@@ -351,8 +352,11 @@ int bounds_find_append_time(struct admin_batch *batch, struct bounds *parts, siz
 		name_indexes[i] = query.count - 1;
 	}
 
+	denials_begin_probe();
+
 	const int rc = admin_configs_read(batch->client, &query, &batch->arena, &results, NULL);
 
+	denials_end_probe();
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		parts[i].has_append_time = str_is(
 			admin_configs_value(&results[name_indexes[i]], key), "LogAppendTime");

@@ -135,4 +135,7 @@ all_report() { [ -z "$(grep -L -e "$1" ./*.err)" ]; }
 	wait_for 60 is_listed
 	run -0 --separate-stderr kav_b offsets "$T" --time "$(ms 2)"
 	err_has "without Read on topic $T"
+	# A time range also asks for the topic's config, but does not need it.
+	run -4 --separate-stderr kav_b consumer "$T" --until now
+	err_has "denied: Read on topic '$T'"
 }
