@@ -141,10 +141,13 @@ int ids_convert(struct copying *c, const struct conversion *what, struct slice *
 		struct err *err)
 {
 	const struct copy_options *o = &c->options;
+	const bool is_jq_result = what->is_text && !o->pipe;
+	const char *expression = is_jq_result ? o->decoding->selection.jq.expression : NULL;
 	const struct recoding recoding = {.part = what->part,
 					  .from = what->from->name,
 					  .to = what->to->name,
 					  .original = what->original,
+					  .expression = expression,
 					  .owns_subject = &what->to->owns_subject[what->part]};
 	const bool is_value = what->part == SERDE_VALUE;
 	const bool follows_subject = c->ids != IDS_KEPT && o->edits && is_value && !o->writes_text;

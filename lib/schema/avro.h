@@ -131,8 +131,7 @@ enum avro_decimals {
 	AVRO_DECIMALS_CHECKED, /* refuses it: see avro_decimal_may_be_text() */
 	AVRO_DECIMALS_BYTES,   /* takes it as bytes, as Java does */
 	AVRO_DECIMALS_WARNED,  /* the same, but warns once */
-	/* For an edit of AVRO_STYLE_READABLE, which shows numbers: refuses, and asks for one. It
-	 * also applies avro_decimal_round(). */
+	/* For an edit of AVRO_STYLE_READABLE, which shows numbers: refuses, and asks for one. */
 	AVRO_DECIMALS_READABLE,
 };
 
@@ -140,7 +139,13 @@ enum avro_decimals {
  * E_TOO_LARGE. */
 MUST_USE int avro_write(const struct avro_schema *s, enum avro_decimals decimals, struct str json,
 			struct out *bytes, struct err *err);
-/* The same, but it also refuses to round a float or double, so the bytes decode to the value. */
+struct given_numbers;
+/* The same for the result of an edit: avro_decimal_round() applies to the numbers that are not
+ * among `given`. NULL: to none. */
+MUST_USE int avro_write_edited(const struct avro_schema *s, enum avro_decimals decimals,
+			       const struct given_numbers *given, struct str json,
+			       struct out *bytes, struct err *err);
+/* As avro_write(), but it also refuses to round a float or double, so it decodes to the value. */
 MUST_USE int avro_write_lossless(const struct avro_schema *s, enum avro_decimals decimals,
 				 struct str json, struct out *bytes, struct err *err);
 /* avro_write() for JSON in AVRO_STYLE_STANDARD that a program wrote: a value that does not fit the

@@ -11,6 +11,7 @@
 #include "schema/avro.h"
 #include "schema/avro_logical.h"
 #include "schema/avro_number.h"
+#include "schema/given_numbers.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -32,6 +33,7 @@ struct writer {
 	struct arena arena;
 	struct map trials; /* struct trial */
 	enum avro_decimals decimals;
+	const struct given_numbers *given; /* NULL: no number was computed */
 	const struct json_node *unwrapped; /* the last value of a union that named no branch */
 	uint64_t defaults_left;
 	unsigned depth;
@@ -227,9 +229,10 @@ static void write_blob_length(struct writer *w, const struct avro_type *t, size_
 static int write_decimal(struct writer *w, const struct avro_type *t, const struct json_node *json)
 {
 	struct str bytes = STR_NULL;
-	const struct str literal = w->decimals == AVRO_DECIMALS_READABLE
-					   ? avro_decimal_round(t, json->text, &w->arena)
-					   : json->text;
+	const bool is_computed =
+		w->given && !given_numbers_has(w->given, strtod(json->text.data, NULL));
+	const struct str literal =
+		is_computed ? avro_decimal_round(t, json->text, &w->arena) : json->text;
 	int rc = avro_decimal_encode(t, literal, &w->arena, &bytes, w->err);
 
 	if (rc < 0)
@@ -757,6 +760,14 @@ int avro_write(const struct avro_schema *s, enum avro_decimals decimals, struct 
 	       struct out *bytes, struct err *err)
 {
 	return write_datum((struct writer){.decimals = decimals}, s, text, bytes, err);
+}
+
+int avro_write_edited(const struct avro_schema *s, enum avro_decimals decimals,
+		      const struct given_numbers *given, struct str text, struct out *bytes,
+		      struct err *err)
+{
+	return write_datum((struct writer){.decimals = decimals, .given = given}, s, text, bytes,
+			   err);
 }
 
 int avro_write_lossless(const struct avro_schema *s, enum avro_decimals decimals, struct str text,

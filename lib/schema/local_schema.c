@@ -126,11 +126,11 @@ struct serde_root local_schema_root(const struct local_schema *s)
 
 /* ---- Encoding and decoding ---------------------------------------------------------------- */
 
-int local_schema_encode(const struct local_schema *s, struct str json, struct out *bytes,
-			struct err *err)
+int local_schema_encode(const struct local_schema *s, const struct given_numbers *given,
+			struct str json, struct out *bytes, struct err *err)
 {
 	if (s->avro)
-		return avro_write(s->avro, s->options.decimals, json, bytes, err);
+		return avro_write_edited(s->avro, s->options.decimals, given, json, bytes, err);
 	if (s->protobuf)
 		return protobuf_write_unframed(s->protobuf, s->root.protobuf, json, bytes, err);
 	out_bytes(bytes, json.data, json.len);

@@ -6,6 +6,7 @@
 #ifndef KAVKA_SCHEMA_LOCAL_SCHEMA_H
 #define KAVKA_SCHEMA_LOCAL_SCHEMA_H
 
+#include "schema/given_numbers.h"
 #include "schema/protobuf.h"
 #include "schema/schemas.h"
 #include "schema/serde.h"
@@ -37,9 +38,10 @@ void local_schema_free(struct local_schema *s); /* NULL is fine */
 /* Borrowed while the schema lives. */
 struct serde_root local_schema_root(const struct local_schema *s);
 
-/* Appends the encoding of a JSON text. E_MALFORMED, E_TOO_LARGE. */
-MUST_USE int local_schema_encode(const struct local_schema *s, struct str json, struct out *bytes,
-				 struct err *err);
+/* Appends the encoding of a JSON text. `given` is as for avro_write_edited().
+ * E_MALFORMED, E_TOO_LARGE. */
+MUST_USE int local_schema_encode(const struct local_schema *s, const struct given_numbers *given,
+				 struct str json, struct out *bytes, struct err *err);
 
 /* Writes JSON to the empty `json`. `header` is the record's header with a frame, or null.
  * `fields` is as for avro_read_fields(). *schema_id is that of the frame, else -1.

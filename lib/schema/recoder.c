@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "json/write.h"
 #include "schema/config.h"
+#include "schema/given_numbers.h"
 #include "schema/json_validate.h"
 #include "schema/projection.h"
 #include "schema/record_id.h"
@@ -48,6 +49,8 @@ struct recoder {
 	struct arena arena, scratch;
 	struct map routes;
 	struct out bytes, quoted, schema_text;
+	struct given_numbers numbers;
+	const struct given_numbers *given; /* for the text being serialized: `numbers`, or NULL */
 };
 
 /* ---- Set-up ---------------------------------------------------------------------------------- */
@@ -118,6 +121,7 @@ void recoder_free(struct recoder *r)
 	schemas_free(r->source);
 	schemas_free(r->target);
 	map_fini(&r->routes);
+	given_numbers_fini(&r->numbers);
 	out_fini(&r->bytes);
 	out_fini(&r->quoted);
 	out_fini(&r->schema_text);
@@ -367,7 +371,8 @@ static const char *framed_message(struct recoder *r, const struct framed *f)
 
 static int recoder_give(const struct recoder *r, struct slice *out, struct err *err)
 {
-	*out = (struct slice){.data = r->bytes.data, .len = r->bytes.len};
+	*out = (struct slice){.data = r->bytes.data ? r->bytes.data : (const uint8_t *)"",
+			      .len = r->bytes.len};
 	return r->bytes.failed ? err_set(err, E_MALFORMED, "is too large") : 0;
 }
 
@@ -547,8 +552,8 @@ static int recoder_write(struct recoder *r, const struct schema *schema, const c
 	out_reset(&r->bytes);
 	schema_write_frame(schema, &r->bytes);
 	if (avro)
-		return avro_write(avro, decoder ? decoder->decimals : AVRO_DECIMALS_CHECKED, json,
-				  &r->bytes, err);
+		return avro_write_edited(avro, decoder ? decoder->decimals : AVRO_DECIMALS_CHECKED,
+					 r->given, json, &r->bytes, err);
 	if (protobuf) {
 		const struct protobuf_named *type = message_or_first(protobuf, message);
 
@@ -657,8 +662,40 @@ static int recoder_write_local(struct recoder *r, const struct recoding *what, s
 		return err_set(err, E_INVALID,
 			       "a %s with a schema id can only be serialized with its registry",
 			       p->word);
-	return serde_encode(decoder, what->part, what->to, &(struct serde_origin){0},
-			    p->local ? json : text, out, err);
+	if (!p->local)
+		return serde_encode(decoder, what->part, what->to, &(struct serde_origin){0}, text,
+				    out, err);
+	out_reset(&r->bytes);
+
+	const int rc = local_schema_encode(p->local, r->given, json, &r->bytes, err);
+
+	if (rc < 0)
+		return err_add(err, rc, "%s", p->word);
+	return recoder_give(r, out, err);
+}
+
+/* Sets r->given for a text that replaces the original. */
+static int recoder_find_given(struct recoder *r, const struct recoding *what, struct str text,
+			      struct err *err)
+{
+	const struct slice bytes = original_bytes(what);
+	struct serde_text input = {.text = {(const char *)bytes.data, bytes.len}};
+	struct serde *decoder = r->options.decoder;
+	int rc = 0;
+
+	r->given = NULL;
+	if (!what->expression || !given_numbers_occur(text))
+		return 0;
+	if (serde_has(decoder, what->part))
+		rc = serde_decode_for_filter(decoder, what->part, what->from, what->original, NULL,
+					     &input, err);
+	if (rc < 0)
+		return rc;
+	r->numbers.count = 0;
+	given_numbers_add(&r->numbers, str_of(what->expression));
+	given_numbers_add(&r->numbers, input.text);
+	r->given = &r->numbers;
+	return 0;
 }
 
 int recoder_serialize(struct recoder *r, const struct recoding *what, struct str text,
@@ -670,6 +707,8 @@ int recoder_serialize(struct recoder *r, const struct recoding *what, struct str
 
 	if (rc == 0)
 		rc = route_inspect(r, f.route, err);
+	if (rc == 0)
+		rc = recoder_find_given(r, what, text, err);
 	if (rc < 0)
 		return rc;
 	if (is_string) {

@@ -29,6 +29,9 @@ struct recoding {
 	enum serde_part part;
 	struct str from, to;
 	const struct record *original; /* as the source stores it */
+	/* The jq program whose result is serialized; NULL: none. Only the numbers that it has
+	 * computed are rounded to fit an Avro decimal. */
+	const char *expression;
 	/* Whether the target's subject follows the source's schemas, instead of constraining them.
 	 * It is set when the recoder creates the subject, and the caller keeps it between runs. */
 	bool *owns_subject;

@@ -494,7 +494,7 @@ int serde_encode(struct serde *s, enum serde_part part, struct str topic,
 	else if (p->is_framed)
 		rc = framed_encode(s, p, topic, text, err);
 	else if (p->local)
-		rc = local_schema_encode(p->local, text, &p->bytes, err);
+		rc = local_schema_encode(p->local, NULL, text, &p->bytes, err);
 	else
 		rc = plain_write(p->plain, text, &p->bytes, err);
 	if (rc == 0 && p->bytes.failed)

@@ -210,6 +210,27 @@ all_select()
 	out_has "would be rounded"
 }
 
+@test "decoding: a decimal that an edit only copies is not rounded" {
+	local type='{"type":"bytes","logicalType":"decimal","precision":20,"scale":%d}' schema local_file
+
+	# shellcheck disable=SC2059  # the type is a format
+	printf -v schema '{"type":"record","name":"R","fields":[{"name":"a","type":%s},%s]}' \
+		"$(printf "$type" 2)" "{\"name\":\"r\",\"type\":$(printf "$type" 3)}"
+	for local_file in "" --no-registry; do
+		local from=$T$local_file
+		local format=(--value-format avro --value-schema "$schema" ${local_file:+"$local_file"})
+
+		k producer "$from" "${format[@]}" <<<'{"a":463.34,"r":1234567890123.456}'
+		[ "$local_file" ] || format=()
+		for edit in '.a = .r' '.a = -.r' '.a = 7234567890123.456' '.a += 4.95 | .a = .r'; do
+			run -1 k copy "$from" "$T-$RANDOM$RANDOM" "${format[@]}" --jq "$edit"
+			out_has "234567890123.456 would be rounded"
+		done
+		k copy "$from" "$from-to" "${format[@]}" --jq '.a += 4.95'
+		[ "$(k consumer "$from-to" --exit "${format[@]}")" = '{"a":468.29,"r":1234567890123.456}' ]
+	done
+}
+
 @test "decoding: binary numbers that resemble ids do not cost a request each" {
 	# then_known TOPIC STEP [KEY]: 60 long keys whose ids are STEP apart, and then an Avro key,
 	# by default of the same size.

@@ -3,6 +3,7 @@
 #include "unit/support.h"
 
 #include "schema/avro.h"
+#include "schema/given_numbers.h"
 
 #include <stdio.h>
 
@@ -42,7 +43,8 @@ static const char *read_hex(const char *schema, const char *hex)
 }
 
 /* The bytes of a JSON text in hexadecimal, or the message. */
-static const char *write_hex_as(enum avro_decimals decimals, const char *schema, const char *json)
+static const char *write_hex_as(const struct given_numbers *given, const char *schema,
+				const char *json)
 {
 	static char text[4096];
 	struct avro_schema *s = schema_of(schema);
@@ -50,7 +52,7 @@ static const char *write_hex_as(enum avro_decimals decimals, const char *schema,
 	int rc;
 
 	out_init(&bytes, 1 << 20);
-	rc = avro_write(s, decimals, str_of(json), &bytes, &err);
+	rc = avro_write_edited(s, AVRO_DECIMALS_CHECKED, given, str_of(json), &bytes, &err);
 	text[0] = '\0';
 	if (rc < 0)
 		snprintf(text, sizeof(text), "%s", err_message(&err));
@@ -63,7 +65,7 @@ static const char *write_hex_as(enum avro_decimals decimals, const char *schema,
 
 static const char *write_hex(const char *schema, const char *json)
 {
-	return write_hex_as(AVRO_DECIMALS_CHECKED, schema, json);
+	return write_hex_as(NULL, schema, json);
 }
 
 static void assert_both(const char *schema, const char *json, const char *hex)
@@ -425,7 +427,7 @@ static void an_edit_rounds_only_the_error_of_a_double(void **state)
 	};
 	const char *type =
 		"{\"type\":\"bytes\",\"logicalType\":\"decimal\",\"precision\":20,\"scale\":2}";
-	const enum avro_decimals edit = AVRO_DECIMALS_READABLE;
+	struct given_numbers given = {0}, *edit = &given;
 
 	(void)state;
 	assert_string_equal(write_hex_as(edit, type, "468.28999999999996"), "00b6ed");
@@ -434,6 +436,11 @@ static void an_edit_rounds_only_the_error_of_a_double(void **state)
 	for (size_t i = 0; i < ARRAY_LEN(refused); i++)
 		assert_non_null(strstr(write_hex_as(edit, type, refused[i]), "would be rounded"));
 	assert_non_null(strstr(write_hex(type, "468.28999999999996"), "would be rounded"));
+	given_numbers_add(edit, STR_LIT("[\"4.6828999999999996E2\",0.1,-1234567890123.456]"));
+	assert_non_null(strstr(write_hex_as(edit, type, "1234567890123.456"), "would be rounded"));
+	assert_non_null(strstr(write_hex_as(edit, type, "468.28999999999996"), "would be rounded"));
+	assert_string_equal(write_hex_as(edit, type, "-0.30000000000000004"), "e2");
+	given_numbers_fini(edit);
 }
 
 static void decimals(void **state)
