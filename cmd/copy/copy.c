@@ -280,6 +280,8 @@ static int copy_init_decoding(struct copy *c, struct err *err)
 	};
 	int rc = decoding_init(&c->decoding, &options, err);
 
+	if ((args->pipe || args->to_format) && !args->registry.ignores_registry)
+		serde_require_text(c->decoding.serde);
 	c->options.is_pipe_decoded = args->selection.jq || decoding_has_format(&c->decoding);
 	if (rc == 0 && decoding_has_format(&c->decoding) && !c->decoding.selector && !args->pipe &&
 	    !args->to_format)

@@ -93,6 +93,9 @@ static int copy_convert(struct copying *c, const struct copy_part *part, struct 
 		.part = SERDE_KEY, .from = part->topic, .to = to, .original = original};
 
 	*out = *result->record;
+	if (result->value_form == VALUE_STORED &&
+	    ids_check_text(c, part->topic->name, out, err) < 0)
+		return err->code;
 	if (!c->options.recoder)
 		return 0;
 

@@ -450,6 +450,9 @@ MUST_USE int ids_decide(struct copying *c, enum job_standing progress, struct er
 bool ids_keep_batch(struct copying *c, const struct batch *batch);
 /* Whether filters and commands see another form of the part than its bytes. */
 bool ids_is_decoded(const struct copying *c, enum serde_part part, const struct record *r);
+/* Refuses a value that options.writes_text would leave serialized, since nothing decodes values. */
+MUST_USE int ids_check_text(const struct copying *c, struct str topic, const struct record *r,
+			    struct err *err);
 /* Replaces *bytes with what the target gets, in c->record_arena, unless that is the same.
  * E_MALFORMED is the record's fault. */
 MUST_USE int ids_convert(struct copying *c, const struct conversion *what, struct slice *bytes,

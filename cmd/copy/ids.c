@@ -2,6 +2,7 @@
  * schema/recoder.h. A job decides at its first run whose ids it writes (enum job_ids). */
 #include "cmd/copy/copy_int.h"
 
+#include "schema/internal_record.h"
 #include "schema/record_id.h"
 #include "schema/schemas.h"
 #include "transfer/hazards.h"
@@ -135,6 +136,20 @@ bool ids_is_decoded(const struct copying *c, enum serde_part part, const struct 
 	const struct serde *serde = c->options.decoding->formatter.serde;
 
 	return serde_is_encoded(serde, part, r) || serde_has_schema_id(serde, part, r);
+}
+
+int ids_check_text(const struct copying *c, struct str topic, const struct record *r,
+		   struct err *err)
+{
+	const struct decoding *d = c->options.decoding;
+
+	if (!c->options.writes_text || d->registry.ignores_registry ||
+	    serde_has(d->serde, SERDE_VALUE) || !r->value.data ||
+	    !record_id_is_present(r, SERDE_VALUE) || internal_record_family(topic, NULL))
+		return 0;
+	return err_set(err, E_INVALID,
+		       "the value seems to have a schema id, so --to-format needs it decoded: add "
+		       "--registry URL or --value-format, or --no-registry for its stored bytes");
 }
 
 int ids_convert(struct copying *c, const struct conversion *what, struct slice *bytes,

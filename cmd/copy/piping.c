@@ -587,6 +587,9 @@ static int send_line(struct copying *c, struct copy_target *to, struct str line,
 		record.value = (struct slice){.data = (const uint8_t *)line.data, .len = line.len};
 	if (rc < 0 && line_is_blank(line))
 		return 0;
+	if (rc == 0)
+		rc = ids_check_text(c, c->dirty[0]->topic->name,
+				    &(struct record){.value = record.value}, err);
 	if (rc < 0)
 		return err_add(err, rc, "--pipe: a line of its output");
 	c->input.printed_count++;

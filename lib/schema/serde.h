@@ -151,6 +151,9 @@ void serde_set_dry(struct serde *s, bool is_dry);
 /* While this is set, serde_decode_for_filter() fails on a value that it cannot decode, even with
  * the format auto or `raw_on_error`. NULL is fine. */
 void serde_require_decoded_values(struct serde *s, bool is_required);
+/* From now on so does serde_decode(), unless `raw_on_error`: with E_CLOSED for lack of a registry,
+ * and with E_MALFORMED if the value is at fault. NULL is fine. */
+void serde_require_text(struct serde *s);
 
 /* Has this part a format? False for NULL. */
 bool serde_has(const struct serde *s, enum serde_part part);

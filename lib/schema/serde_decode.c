@@ -43,6 +43,12 @@ void serde_require_decoded_values(struct serde *s, bool is_required)
 		s->requires_decoded_values = is_required;
 }
 
+void serde_require_text(struct serde *s)
+{
+	if (s)
+		s->requires_text = !s->raw_on_error;
+}
+
 bool serde_has_schema_id(const struct serde *s, enum serde_part part, const struct record *record)
 {
 	return serde_has(s, part) && record_id_is_present(record, part);
@@ -306,8 +312,11 @@ static int serde_decode_part(struct serde *s, enum serde_part part, struct str t
 
 	bool tolerates_outage = s->tolerates_outage && !is_for_filter;
 	bool may_be_retried = rc == E_INTERRUPTED || (serde_is_outage(rc) && !tolerates_outage);
-	bool is_required = s->requires_decoded_values && is_for_filter && part == SERDE_VALUE;
+	bool is_required = part == SERDE_VALUE &&
+			   (is_for_filter ? s->requires_decoded_values : s->requires_text);
 
+	if (is_required && !is_for_filter && !may_be_retried && rc != E_CLOSED)
+		rc = p->error.code = rc == E_USAGE ? E_CLOSED : E_MALFORMED;
 	if (may_be_retried && p->is_framed)
 		schemas_forget_failures(s->schemas);
 	if ((may_be_retried || is_required) && rc != E_INTERRUPTED && p->is_implied)

@@ -81,7 +81,7 @@ struct serde {
 	enum schema_use schema_use;
 	enum protobuf_style mapping; /* the variant of PROTOBUF_MAPPING that is shown */
 	enum avro_decimals decimals;
-	bool requires_decoded_values;
+	bool requires_decoded_values, requires_text;
 	bool is_plain, is_readable, raw_on_error, tolerates_outage, validates, is_confluent, is_dry;
 	bool is_checking;        /* a schema that would be registered is only drafted */
 	bool ignores_rules;      /* of data contracts: its texts are shown to nobody */

@@ -202,6 +202,34 @@ all_select()
 	[ "$(k consumer "$T-selected" --exit -f %o)" = 01 ]
 }
 
+@test "decoding: a copy that needs text does not pass on a value with an unknown id" {
+	orders
+	k producer "$T" --value-format hex <<<007fffffff04
+	for needs in --to-format=string '--value-format=auto --json --pipe=cat'; do
+		read -ra options <<<"$needs"
+		run ! k copy "$T" "$T-$RANDOM$RANDOM" "${options[@]}"
+		out_has "offset 2"
+		[[ $output != *"shown as it is stored"* ]]
+		k copy "$T" "$T-${#options[@]}" "${options[@]}" --dead-letter "$T-${#options[@]}-dead"
+		[ "$(k consumer "$T-${#options[@]}" --exit)" = "$SMALL"$'\n'"$LARGE" ]
+		[ "$(k consumer "$T-${#options[@]}-dead" --exit --no-registry -f %S)" = 6 ]
+		k copy "$T" "$T-$RANDOM$RANDOM" "${options[@]}" --raw-on-error
+	done
+}
+
+@test "decoding: without a registry, a copy that needs text stops" {
+	orders
+	unset KAVKA_REGISTRY_URL
+	for needs in --to-format=string '--to-format=string --json --pipe=cat' \
+		'--to-format=string --value-format=auto' '--value-format=auto --json --pipe=cat'; do
+		read -ra options <<<"$needs"
+		run -1 k copy "$T" "$T-$RANDOM$RANDOM" "${options[@]}" --dead-letter "$T-dead"
+		out_has "seems to have a schema id"
+		k copy "$T" "$T-$RANDOM$RANDOM" "${options[@]}" --no-registry
+	done
+	k copy "$T" "$T-bytes" --json --pipe cat
+}
+
 @test "decoding: a sum of decimals keeps their scale" {
 	k producer "$T" --value-format avro --value-schema "$ORDER" <<<'{"id":1,"amount":463.34}'
 	k copy "$T" "$T-to" --jq '.amount += 4.95'
