@@ -114,8 +114,6 @@ struct consumer_options {
 	/* auto.offset.reset is not set, and the group has no offsets for these partitions of one
 	 * topic. All have the same `offset`, where they start: OFFSET_BEGINNING or OFFSET_END. */
 	void (*uncommitted)(void *ctx, const struct position *partitions, size_t count);
-	/* A partition continues at the group's offset, whose metadata is borrowed. May be NULL. */
-	void (*resumed)(void *ctx, struct str metadata);
 	/* Whether the topic was created after the consumer. Unless auto.offset.reset is set, its
 	 * partitions then start at the beginning if they have no committed offset. May be NULL. */
 	bool (*is_topic_new)(void *ctx, struct str topic);

@@ -431,8 +431,6 @@ static void committed_resume(struct consumer *k, struct kpart *part, struct posi
 		part_begin(part, at.offset);
 		part->committed = at.offset;
 		part->position_epoch = part->fetched_epoch = at.leader_epoch;
-		if (k->options.resumed)
-			k->options.resumed(k->options.ctx, at.metadata);
 	} else {
 		position_begin_recreated(k, part);
 	}
