@@ -39,11 +39,12 @@ static void fence_listed(struct call *call)
 	struct copying *c = call->owner;
 	const struct list_transactions_response *r = call->response;
 	const struct str own = str_of(client_config_str(c->target.config, CC_TRANSACTIONAL_ID));
+	const struct str stem = id_stem(own); /* empty if the clock is not set */
 
 	for (int32_t i = 0; call->rc == 0 && i < r->transaction_states_count; i++) {
 		const struct str id = r->transaction_states[i].transactional_id;
 
-		if (str_eq(id, own) || !str_eq(id_stem(id), id_stem(own)))
+		if (stem.len == 0 || str_eq(id, own) || !str_eq(id_stem(id), stem))
 			continue;
 
 		struct init_producer_id_request *request =
