@@ -283,6 +283,7 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct b
 	} else {
 		if (count > 1)
 			records = arena_array(&c->record_arena, (size_t)count, sizeof(*records));
+		recoder_next_original(c->options.recoder);
 		for (int i = 0; rc == 0 && i < count; i++)
 			rc = copy_convert(c, part, to, view.record, &results[i], &records[i], err);
 		if (rc < 0)

@@ -143,7 +143,7 @@ int ids_check_text(const struct copying *c, struct str topic, const struct recor
 {
 	const struct decoding *d = c->options.decoding;
 
-	if (!c->options.writes_text || d->registry.ignores_registry ||
+	if (!c->options.writes_text || d->registry.ignores_registry || d->registry.raw_on_error ||
 	    serde_has(d->serde, SERDE_VALUE) || !r->value.data ||
 	    !record_id_is_present(r, SERDE_VALUE) || internal_record_family(topic, NULL))
 		return 0;

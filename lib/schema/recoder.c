@@ -50,6 +50,7 @@ struct recoder {
 	struct map routes;
 	struct out bytes, quoted, schema_text;
 	struct given_numbers numbers;
+	bool has_numbers;                  /* those of the current original */
 	const struct given_numbers *given; /* for the text being serialized: `numbers`, or NULL */
 };
 
@@ -686,6 +687,9 @@ static int recoder_find_given(struct recoder *r, const struct recoding *what, st
 	r->given = NULL;
 	if (!what->expression || !given_numbers_occur(text))
 		return 0;
+	r->given = &r->numbers;
+	if (r->has_numbers)
+		return 0;
 	if (serde_has(decoder, what->part))
 		rc = serde_decode_for_filter(decoder, what->part, what->from, what->original, NULL,
 					     &input, err);
@@ -694,8 +698,14 @@ static int recoder_find_given(struct recoder *r, const struct recoding *what, st
 	r->numbers.count = 0;
 	given_numbers_add(&r->numbers, str_of(what->expression));
 	given_numbers_add(&r->numbers, input.text);
-	r->given = &r->numbers;
+	r->has_numbers = true;
 	return 0;
+}
+
+void recoder_next_original(struct recoder *r)
+{
+	if (r)
+		r->has_numbers = false;
 }
 
 int recoder_serialize(struct recoder *r, const struct recoding *what, struct str text,

@@ -63,6 +63,8 @@ MUST_USE int recoder_translate(struct recoder *r, const struct recoding *what, s
  * subject's latest version. */
 MUST_USE int recoder_conform(struct recoder *r, const struct recoding *what, struct slice *out,
 			     struct err *err);
+/* Call before the results of an `expression` for another original. Accepts NULL. */
+void recoder_next_original(struct recoder *r);
 /* Serializes a text that replaces the original: with the target's subject, else with the original's
  * schema less the deleted fields (projection.h), else in the decoder's format, else as it is.
  * `is_string`: the text is the content of a JSON string. */

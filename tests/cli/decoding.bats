@@ -228,6 +228,7 @@ all_select()
 		k copy "$T" "$T-$RANDOM$RANDOM" "${options[@]}" --no-registry
 	done
 	k copy "$T" "$T-bytes" --json --pipe cat
+	k copy "$T" "$T-raw" --to-format=string --raw-on-error
 }
 
 @test "decoding: a sum of decimals keeps their scale" {
@@ -256,6 +257,11 @@ all_select()
 		done
 		k copy "$from" "$from-to" "${format[@]}" --jq '.a += 4.95'
 		[ "$(k consumer "$from-to" --exit "${format[@]}")" = '{"a":468.29,"r":1234567890123.456}' ]
+		# Each record has its own numbers.
+		k producer "$from" "${format[@]}" <<<'{"a":1,"r":2234567890123.456}'
+		run -1 k copy "$from" "$T-$RANDOM$RANDOM" "${format[@]}" \
+			--jq 'if .a == 1 then .a = .r else .a += 1 end'
+		out_has "2234567890123.456 would be rounded"
 	done
 }
 
