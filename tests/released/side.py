@@ -140,6 +140,9 @@ class Side(World):
         effect = run.admin(self.patient(case.effect), None, reader).stdout if case.effect else ""
         if case.setup == CONNECTOR or case.line in CONNECTOR:
             run.admin("connectors delete c-@", None)
+        # The snapshot does not cover the registry.
+        if case.line.startswith("copy avro-"):
+            run.admin("registry delete --yes b-new-@-value", None)
         if is_changed:
             self.restore()
         shutil.rmtree(run.directory)

@@ -43,7 +43,7 @@ OWN_CASES = [
     Case("groups reset g-@ -t b-@ --to-earliest --execute",
          [*GROUP, "consumer --exit b-@ -G g-@ --exec cat"]),
 ]
-# Each has a warning that the release lacks.
+# Each prints a warning.
 WARNING_CASES = [
     Case("users delete u-@ --quiet", [*USER, f"acls add {ACL}"]),
     Case("users alter u-@ --password-file password -m SCRAM-SHA-512", USER),
@@ -55,7 +55,7 @@ WARNING_CASES = [
     Case("migrate --json -t a-changelog --to $TARGET --exclude acls --dry-run", RENUMBERED),
     Case("restore saved --as b-changelog", [*RENUMBERED, "backup saved -t a-changelog"]),
     ZonedCase("groups reset g-@ -t a-changelog --to-datetime 2017-07-14T00:00:00.000 --execute",
-              [*CHANGELOG, "groups reset g-@ -t a-changelog --to-latest --execute"]),
+              [*CHANGELOG, "groups reset g-@ --create -t a-changelog --to-latest --execute"]),
 ]
 
 
