@@ -234,6 +234,8 @@ static int reset_lookup(struct groups *g, struct position *items, size_t count, 
 	return rc;
 }
 
+#define MILLISECONDS_MIN INT64_C(1000000000000)
+
 /* Refuses an offset that was probably meant as a time. `ends` are those of the logs. */
 static int reset_check_offset(struct place to, const struct position *ends, size_t count,
 			      struct err *err)
@@ -267,7 +269,12 @@ static int reset_clamp(struct groups *g, struct place to, struct position *items
 		rc = reset_check_offset(to, last, count, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		struct problem clamped = {PROBLEM_OFFSET_CLAMPED, .position = &items[i]};
+		const struct place wanted = {PLACE_OFFSET, items[i].offset};
 
+		/* Real logs reach ten digits, but milliseconds are a mistake in a file too. */
+		if (!g->policy.clamps_any_offset && wanted.value >= MILLISECONDS_MIN &&
+		    reset_check_offset(wanted, &last[i], 1, err) < 0)
+			return E_USAGE;
 		if (items[i].offset > last[i].offset)
 			clamped.limit = last[i].offset;
 		else if (items[i].offset < first[i].offset)
