@@ -111,6 +111,7 @@ static const struct opt copy_opts[] = {
 	OPTS_DECODING,
 	{"offset", OPT_STRING, AT(offset), .arg = "offset", .brief = 'o',
 	 .complete = COMPLETE_WORDS, .words = "beginning end stored",
+	 .summary = "Where a new copy starts",
 	 .help = "Where a new copy starts, as in kavka consumer. With stored, a changed command "
 		 "line continues where the previous run stopped."},
 	{"since", OPT_STRING, AT(since), .arg = "time",
