@@ -98,7 +98,7 @@ fill()
 @test "topics purge: deletes records up to a position, and keeps the topic" {
 	fill
 	exits 0 topics purge "$T" --dry-run
-	exits 1 topics purge "$T" --before 1m
+	exits 2 topics purge "$T" --before 1m
 	exits 0 topics -q purge "$T" --before -1
 	exits 0 consumer "$T" --from-beginning --exit
 	out c
