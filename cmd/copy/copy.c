@@ -154,7 +154,7 @@ static const struct opt copy_opts[] = {
 
 static const struct example copy_examples[] = {
 	{"kavka copy orders clean", "copy new records, exactly once"},
-	{"kavka copy orders clean --jq .order --follow", "consume, transform, produce"},
+	{"kavka copy orders ids --jq .order --follow", "consume, transform, produce"},
 	{"kavka copy 'orders.*' %t --to other:9092", "copy topics to another cluster"},
 	{"kavka copy orders.DLT --to-origin --rate 100", "replay dead letters"},
 	{0},
