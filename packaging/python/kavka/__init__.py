@@ -24,7 +24,7 @@ __all__ = ["Cluster", "KavkaError", "KavkaWarning", "Topic", "find_binary"]
 # If these are inherited, they belong to another cluster.
 _FOREIGN_VARIABLES = ("KAVKA_REGISTRY_URL", "KAVKA_COMMAND_CONFIG")
 # What a review prints besides its warnings: a note with its indented lines, and the summary.
-_REVIEW_NOTES = re.compile(r"^(INFO .*(\n .*)*|(no|[\d,]+) warnings?; .*)\n?", re.MULTILINE)
+_REVIEW_NOTES = re.compile(r"^(INFO .*(\n .*)*|(no|[\d,]+) warnings? from .*)\n?", re.MULTILINE)
 
 
 class KavkaError(Exception):
