@@ -235,7 +235,7 @@ struct copying {
 	bool is_stopping;
 	bool is_transactional_id_checked;
 	bool has_short_session; /* by default, and the broker has not refused it */
-	bool must_fence; /* an earlier session may have left a transaction open */
+	bool must_fence;        /* an earlier session may have left a transaction open */
 	int64_t copied_count;
 	int64_t written_count; /* committed `printed_count` */
 	int64_t doubt_count;   /* the same, of the last commit whose outcome is unknown */
