@@ -203,6 +203,8 @@ async function logOfABusyTopicIsCheap(viewer, port) {
 	const options = [`batch.size=${batchBytes}`, "linger.ms=5000"].map(
 		(config) => `--command-property=${config}`,
 	);
+	/* With a format, the producer fetches no sample, which the proxy would count. */
+	const produce = ["producer", "busy", "--value-format=string"];
 	const viewers = [];
 	let writtenBytes = 0;
 
@@ -213,7 +215,7 @@ async function logOfABusyTopicIsCheap(viewer, port) {
 	while (viewers.length < VIEWERS)
 		viewers.push((await new Viewer().open(port, true, "?log=busy")).read());
 	for (let i = 0; i < 10; i++) {
-		await kavka(["producer", "busy", "-p", `${i % partitions}`, ...options], batch);
+		await kavka([...produce, "-p", `${i % partitions}`, ...options], batch);
 		writtenBytes += batch.length;
 		await viewer.updates(1);
 	}
@@ -237,7 +239,7 @@ async function logOfABusyTopicIsCheap(viewer, port) {
 	for (let round = 0, last = -1; last !== since(API_FETCH); round++) {
 		assert.ok(round < 5, "it fetches without viewers");
 		last = since(API_FETCH);
-		await kavka(["producer", "busy"], "more\n");
+		await kavka(produce, "more\n");
 		await viewer.updates(6);
 	}
 	await kavka(["topics", "delete", "busy", "--wait"]);
