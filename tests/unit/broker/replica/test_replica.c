@@ -305,7 +305,15 @@ static void test_sets_strays_aside(void **state)
 	assert_true(world_has_dir(w, 0, "orders-0$"));
 }
 
-/* The snapshot lacks later-0 and orders-1. */
+static unsigned later_sync_count;
+
+static int count_later_syncs(struct env *env, int fd)
+{
+	later_sync_count += strstr(world_fd_paths[fd], "/later-0/00000000000000000000.log") != NULL;
+	return world_fsync(env, fd);
+}
+
+/* The snapshot lacks later-0, which has an unsynced record, and orders-1. */
 static void load_smaller_snapshot(struct world *w, bool is_unverified)
 {
 	struct env *env = &w->env;
@@ -318,10 +326,13 @@ static void load_smaller_snapshot(struct world *w, bool is_unverified)
 	assert_int_equal(snapshot_write_image(env, w->root, id, &header, w->image, NULL), 0);
 	world_partition(w, world_id(1), 1, 1, 1);
 	world_topic(w, "later", world_id(2));
-	world_partition(w, world_id(2), 0, 1, 1);
+	world_partition(w, world_id(2), 0, 1, 2);
 	world_apply(w);
 	while (replica_set_is_opening(w->set))
 		replica_set_tick(w->set);
+	assert_int_equal(world_append(w, replica_set_find(w->set, world_id(2), 0), 1, 1).error, 0);
+	later_sync_count = 0;
+	world_ops.fsync = count_later_syncs;
 	assert_int_equal(snapshot_read_image(env, w->root, id, &w->arena, &contents, &image, NULL),
 			 0);
 	delta_reset(&w->delta, image);
@@ -344,6 +355,7 @@ static void test_keeps_what_an_unverified_snapshot_lacks(void **state)
 	load_smaller_snapshot(w, true);
 	assert_true(world_has_dir(w, 0, "later-0.*-stray$"));
 	assert_true(world_has_dir(w, 0, "orders-1.*-stray$"));
+	assert_int_equal(later_sync_count, 1);
 
 	world_remove_topic(w, world_id(1));
 	world_apply(w);
