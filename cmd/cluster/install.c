@@ -235,23 +235,22 @@ static int install_file(const struct install *in, const char *name, struct err *
 	struct arena *arena = &in->run->arena;
 	const char *target = arena_printf(arena, CONFIG_DIR "/%s", name);
 	char *text;
-	char *old = nullptr;
 	size_t len;
 	int rc = props_read_text(arena_printf(arena, "%s/%s", in->bundle, name), &text, &len, err);
 
 	/* A store that the configs need has been checked. */
 	if (rc < 0)
 		return rc == -ENOENT ? 0 : rc;
-	if (props_read_text(target, &old, &len, nullptr) == 0 && strcmp(old, text) != 0) {
-		rc = private_file_write(arena_printf(arena, "%s.old", target), old, err);
-		if (rc == 0)
+	if (installed_file_differs(in, name)) {
+		if (rename(target, arena_printf(arena, "%s.old", target)) < 0)
+			rc = err_sys(err, -errno, "%s", target);
+		else
 			output_say("Kept the previous %s as %s.old.\n", target, name);
 	}
 	if (rc == 0)
 		rc = private_file_write(target, text, err);
 	if (rc == 0 && (chown(target, 0, in->user.gid) < 0 || chmod(target, 0640) < 0))
 		rc = err_sys(err, -errno, "%s", target);
-	free(old);
 	free(text);
 	return rc;
 }
