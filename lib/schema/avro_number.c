@@ -150,20 +150,28 @@ int avro_decimal_encode(const struct avro_type *t, struct str literal, struct ar
 	return 0;
 }
 
-struct str avro_decimal_round(const struct avro_type *t, struct str literal, struct arena *arena)
+int avro_decimal_round(const struct avro_type *t, struct str *literal, struct arena *arena,
+		       struct err *err)
 {
-	const struct digits d = digits_of(literal);
+	const struct digits d = digits_of(*literal);
 
-	if (d.exponent + t->scale >= 0 || d.count > DBL_DECIMAL_DIG ||
-	    d.count + d.exponent + t->scale > DBL_DIG ||
-	    !avro_number_is_exact(&(struct json_node){.type = JSON_REAL, .text = literal},
+	if (d.exponent >= 0 || d.count <= DBL_DIG || d.count > DBL_DECIMAL_DIG ||
+	    !avro_number_is_exact(&(struct json_node){.type = JSON_REAL, .text = *literal},
 				  AVRO_DOUBLE))
-		return literal;
+		return 0;
+	if (d.count + d.exponent + t->scale > DBL_DIG)
+		return err_set(
+			err, E_MALFORMED,
+			"jq has computed %s, of which only %d digits are certain, too few for "
+			"a decimal of scale %d; round it in the expression",
+			literal->data, DBL_DIG, t->scale);
 
 	const struct str rounded =
-		str_of(arena_printf(arena, "%.*g", DBL_DIG, strtod(literal.data, NULL)));
+		str_of(arena_printf(arena, "%.*g", DBL_DIG, strtod(literal->data, NULL)));
 
-	return digits_of(rounded).exponent + t->scale >= 0 ? rounded : literal;
+	if (digits_of(rounded).exponent + t->scale >= 0)
+		*literal = rounded;
+	return 0;
 }
 
 int avro_decimal_decode(const struct avro_type *t, struct str bytes, struct out *json,

@@ -231,10 +231,11 @@ static int write_decimal(struct writer *w, const struct avro_type *t, const stru
 	struct str bytes = STR_NULL;
 	const bool is_computed =
 		w->given && !given_numbers_has(w->given, strtod(json->text.data, NULL));
-	const struct str literal =
-		is_computed ? avro_decimal_round(t, json->text, &w->arena) : json->text;
-	int rc = avro_decimal_encode(t, literal, &w->arena, &bytes, w->err);
+	struct str literal = json->text;
+	int rc = is_computed ? avro_decimal_round(t, &literal, &w->arena, w->err) : 0;
 
+	if (rc == 0)
+		rc = avro_decimal_encode(t, literal, &w->arena, &bytes, w->err);
 	if (rc < 0)
 		return rc;
 	w->is_converted = true;
