@@ -88,7 +88,7 @@ static int line_admit(struct copying *c, const struct stored_offsets *all, struc
 				       MAX(s->at.offset, s->part->listed.log_start_offset);
 	}
 	for (size_t i = 0; i < c->plan_count; i++) {
-		const struct copy_topic *t = c->plan[i];
+		struct copy_topic *t = c->plan[i];
 		struct job_facts facts = offset_facts(t->stored);
 
 		/* Later runs would continue in the partitions that a restart has left out. */
@@ -108,6 +108,7 @@ static int line_admit(struct copying *c, const struct stored_offsets *all, struc
 		if (verdict != JOB_START && verdict != JOB_RESUME)
 			return topic_refuse(c, t, verdict, err);
 		resumes |= verdict == JOB_RESUME;
+		t->has_old_edit = job_keeps_old_edit(&t->line, &t->stored->job, &facts);
 	}
 	if (resumes && o->line.start.len > 0) {
 		offsets_drop_start(all);
@@ -414,6 +415,8 @@ static int plan_admit_in(struct copying *c, struct arena *arena, struct err *err
 		rc = targets_check_conflicts(c, !c->is_admitted, err);
 	for (size_t i = 0; rc == 0 && o->is_guarded && i < c->plan_count; i++)
 		rc = keys_admit(c, c->plan[i], &groups, err);
+	if (rc == 0 && !c->is_admitted && o->is_guarded && !c->had_offsets)
+		rc = schema_ids_check_formats(c, err);
 	if (rc == 0 && !c->is_admitted)
 		rc = schema_ids_decide(c, progress, err);
 	if (rc < 0)

@@ -268,6 +268,7 @@ static struct job topic_job(const struct copying *c, const struct copy_topic *t)
 		job.start = t->start;
 	job.partitioner = str_of(key_partitioner_name(placement_partitioner(c, to)));
 	job.layout = t->layout;
+	job.has_old_edit = t->has_old_edit;
 	job.ids = c->ids;
 	job.keys = to->key_rule;
 	for (enum serde_part part = SERDE_KEY; part <= SERDE_VALUE; part++)

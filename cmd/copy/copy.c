@@ -105,8 +105,8 @@ static const struct opt copy_opts[] = {
 	{"delete-keys", OPT_FLAG, AT(delete_keys),
 	 .help = "From now on, delete them, although the source is not compacted."},
 	{"force", OPT_FLAG, AT(force),
-	 .help = "Begin although the target would remove or alter records, or is compacted and has "
-		 "other writers."},
+	 .help = "Begin although the target would remove or alter records, has values of another "
+		 "format, or is compacted and has other writers."},
 	OPTS_SELECTION,
 	OPTS_DECODING,
 	{"offset", OPT_STRING, AT(offset), .arg = "offset", .brief = 'o',

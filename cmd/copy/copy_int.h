@@ -172,6 +172,7 @@ struct copy_topic {
 	bool hides_configs; /* by ACLs */
 	bool is_unverified; /* see history.c */
 	bool is_gap_noted;
+	bool has_old_edit; /* of its job */
 	int64_t copied_count;
 	struct copy_route *routes;
 	struct tombstones tombstones;
@@ -444,6 +445,8 @@ struct conversion {
 	bool is_string; /* that text is the content of a JSON string */
 };
 
+/* Refuses a new job whose values would be plain among the target's with a schema, or the reverse. */
+MUST_USE int schema_ids_check_formats(struct copying *c, struct err *err);
 /* Sets c->ids for a new job, or checks that the run can continue with them. */
 MUST_USE int schema_ids_decide(struct copying *c, enum job_standing progress, struct err *err);
 /* Whether no record of the batch needs another id. Uses c->relay. */

@@ -1,5 +1,6 @@
 /* Gives keys and values the schemas and schema ids that the target's consumers decode: see
  * schema/recoder.h. A job decides at its first run whose ids it writes (enum job_ids). */
+#include "cmd/cli/records/survey.h"
 #include "cmd/copy/copy_int.h"
 
 #include "schema/internal_record.h"
@@ -71,6 +72,51 @@ static int ids_compare_logs(struct copying *c, struct err *err)
 			     cmp.id, STR(cmp.topic), REGISTRY_LOG_TOPIC);
 	registry_log_fini(&cmp.source);
 	registry_log_fini(&cmp.target);
+	return rc;
+}
+
+/* Values that keep their format must not be the first of that format in the target. */
+static int formats_compare(struct copying *c, const struct copy_topic *t, struct err *err)
+{
+	[[gnu::cleanup(survey_fini)]] struct survey from = {.client = c->source.client,
+							    .arena = &c->session_arena};
+	[[gnu::cleanup(survey_fini)]] struct survey to = {.client = c->target.client,
+							  .arena = &c->session_arena};
+	const struct str target = t->target->name;
+
+	if (survey_sample_formats(&from, t->name, err) < 0 ||
+	    survey_sample_formats(&to, target, err) < 0)
+		return err->code;
+
+	const int ours = survey_seen_format(&from, t->name, SERDE_VALUE);
+	const int theirs = survey_seen_format(&to, target, SERDE_VALUE);
+
+	if (ours == 0 && theirs == 1)
+		return err_set(err, E_INVALID,
+			       "the newest values of %.*s have a schema, but those of %.*s are "
+			       "plain; to serialize them, add --jq . and if necessary --registry "
+			       "URL; to mix both, add --force",
+			       STR(target), STR(t->name));
+	if (ours == 1 && theirs == 0)
+		return err_set(err, E_INVALID,
+			       "the newest values of %.*s are plain, but those of %.*s have a "
+			       "schema; to decode them, add --to-format string; to mix both, add "
+			       "--force",
+			       STR(target), STR(t->name));
+	return 0;
+}
+
+int schema_ids_check_formats(struct copying *c, struct err *err)
+{
+	const struct copy_options *o = &c->options;
+	int rc = 0;
+
+	/* An edit with a registry follows the target's subject, and a replay has no one target. */
+	if (o->forces || o->writes_text || o->pipe || (o->edits && o->recoder) || o->to_origin)
+		return 0;
+	for (size_t i = 0; rc == 0 && i < c->plan_count; i++)
+		if (target_has_records(c->plan[i]->target))
+			rc = formats_compare(c, c->plan[i], err);
 	return rc;
 }
 

@@ -73,18 +73,15 @@ unsigned job_distance(const struct job_line *line, const struct job *stored)
 	return distance;
 }
 
-static enum job_verdict restart_decide(const struct job_line *line, const struct job *stored,
-				       const struct job_facts *facts, enum job_standing standing)
+bool job_keeps_old_edit(const struct job_line *line, const struct job *stored,
+			const struct job_facts *facts)
 {
-	const bool has_written =
-		standing >= STANDING_TRANSLATED || str_eq(stored->target, line->target);
+	const bool has_written = job_standing(line, stored, facts) >= STANDING_TRANSLATED ||
+				 str_eq(stored->target, line->target);
 
-	if (facts->has_members)
-		return JOB_HAS_MEMBERS;
-	if (has_written && has_other_edit(line, stored) && facts->target_has_records &&
-	    !facts->is_target_compacted)
-		return JOB_KEEPS_OLD_EDIT;
-	return JOB_START;
+	return has_written &&
+	       (stored->has_old_edit || (has_other_edit(line, stored) && !facts->is_new)) &&
+	       facts->target_has_records && !facts->is_target_compacted;
 }
 
 enum job_verdict job_decide(const struct job_line *line, const struct job *stored,
@@ -93,8 +90,10 @@ enum job_verdict job_decide(const struct job_line *line, const struct job *store
 	const enum job_standing standing = job_standing(line, stored, facts);
 	const enum job_verdict admitted = standing >= STANDING_ADOPTED ? JOB_RESUME : JOB_START;
 
+	if (line->intent == JOB_RESTART && facts->has_members)
+		return JOB_HAS_MEMBERS;
 	if (line->intent == JOB_RESTART)
-		return restart_decide(line, stored, facts, standing);
+		return job_keeps_old_edit(line, stored, facts) ? JOB_KEEPS_OLD_EDIT : JOB_START;
 	if (standing == STANDING_ABSENT && facts->target_has_records && !facts->expects_records &&
 	    line->start.len == 0)
 		return JOB_MAY_REPEAT_RECORDS;

@@ -85,6 +85,7 @@ struct job {
 	enum job_ids ids;
 	enum job_keys keys;
 	bool owns_subject[2]; /* it has created the target's subject for keys, for values */
+	bool has_old_edit;    /* see job_keeps_old_edit() */
 
 	/* of one partition of a copy */
 	struct job_last last;
@@ -153,6 +154,10 @@ enum job_verdict {
 
 enum job_verdict job_decide(const struct job_line *line, const struct job *stored,
 			    const struct job_facts *facts);
+/* Whether the target has records of another edit than the line's, which no later record replaces.
+ * A run stores the answer, since JOB_STORED makes the line's edit the job's. */
+bool job_keeps_old_edit(const struct job_line *line, const struct job *stored,
+			const struct job_facts *facts);
 /* The field that differs for one of the first four refusals; else NULL. */
 const char *job_other_field(enum job_verdict verdict);
 

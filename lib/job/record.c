@@ -63,6 +63,8 @@ static void field_parse(struct job *job, struct str name, struct str value)
 		job->keys = word_index(keys_words, ARRAY_LEN(keys_words), value);
 	else if (str_is(name, "own-subject"))
 		job->owns_subject[str_is(value, subject_words[1])] = true;
+	else if (str_is(name, "old-edit"))
+		job->has_old_edit = true;
 	else if (str_is(name, "last"))
 		job->last = last_parse(value);
 	else if (str_is(name, "caught-up") && !java_parse_long(value, &job->caught_up_ms))
@@ -133,6 +135,8 @@ struct str job_format(const struct job *job, struct arena *arena)
 	for (size_t i = 0; i < ARRAY_LEN(subject_words); i++)
 		if (job->owns_subject[i])
 			text_list_add(&words, "own-subject=%s", subject_words[i]);
+	if (job->has_old_edit)
+		text_list_add(&words, "old-edit=yes");
 	if (last->next_offset != 0)
 		text_list_add(&words, "last=%" PRId64 ",%" PRId64 ",%" PRId64 ",%" PRIu32,
 			      last->next_offset, last->offset, last->timestamp, last->crc);

@@ -319,11 +319,12 @@ static int selector_test(struct selector *s, const struct record_view *view, str
 	if (rc > 0)
 		rc = selector_match_key(s, view, err);
 	if (rc > 0 && selector_lacks_registry(s, view))
-		return err_set(err, E_CLOSED,
-			       "the value seems to have a schema id, so %s needs it decoded: add "
-			       "--registry URL or --value-format, or --no-registry for its stored "
-			       "bytes",
-			       s->options.grep ? "--grep" : "--jq");
+		return err_set(
+			err, E_CLOSED,
+			"the value seems to have a schema id, so %s needs it decoded: add "
+			"--registry URL or --value-format, or --no-registry to select by its "
+			"stored bytes",
+			s->options.grep ? "--grep" : "--jq");
 	if (rc > 0)
 		rc = selector_grep(s, SERDE_VALUE, view, err);
 	if (rc <= 0 || !s->jq)

@@ -364,9 +364,13 @@ schema_of() { "$KAVKA_BIN" registry show "$T-$1-value"; }
 	is_silent a copy "$T" "$T-to" --restart "$@"
 	[ "$(a consumer "$T-to" --latest -q -f '%s')" = '{}' ]
 	refused "would keep the records of the earlier edit" a copy "$T" "$T-log" --restart "$@"
+	a copy "$T" "$T-log" --offset stored "$@"
+	a copy "$T" "$T-log" "$@"
+	refused "would keep the records of the earlier edit" a copy "$T" "$T-log" --restart "$@"
 	a topics purge "$T-log" --yes
 	is_silent a copy "$T" "$T-log" --restart "$@"
 	[ "$(log "$T-log")" = 'a={}' ]
+	is_silent a copy "$T" "$T-log" --restart "$@"
 }
 
 @test "copy: a job's placement and its rule for keys survive a reset" {

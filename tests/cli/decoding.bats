@@ -249,6 +249,29 @@ all_select()
 	out_has "would be rounded"
 }
 
+@test "decoding: the error of binary arithmetic never reaches a wide decimal" {
+	k producer "$T" --value-format avro --value-schema "${ORDER/9,\"scale\":2/38,\"scale\":18}" \
+		<<<'{"id":1,"amount":0.15}'
+	run -1 k copy "$T" "$T-sum" --jq '.amount += 4.95'
+	out_has "only 15 digits are certain"
+	k copy "$T" "$T-to" --jq '.amount |= ((. + 4.95) * 100 | round / 100)'
+	[ "$(k consumer "$T-to" --exit)" = '{"id":1,"amount":5.100000000000000000}' ]
+}
+
+@test "decoding: a copy does not begin to mix plain values and values with a schema" {
+	orders
+	k topics create "$T-text" -p 1 --wait
+	k producer "$T-text" <<<"$SMALL"
+	run -1 k copy "$T-text" "$T" --offset beginning
+	out_has "the newest values of $T have a schema"
+	run -1 k copy "$T" "$T-text" --offset beginning --dry-run
+	out_has "the newest values of $T-text are plain"
+	k copy "$T-text" "$T" --offset beginning --jq .
+	[ "$(consumer_ --value-format avro | tail -1)" = "$SMALL" ]
+	k copy "$T" "$T-text" --offset beginning --to-format string
+	k copy "$T" "$T-text" --offset beginning --no-commit --force
+}
+
 @test "decoding: a decimal that an edit only copies is not rounded" {
 	local type='{"type":"bytes","logicalType":"decimal","precision":20,"scale":%d}' schema local_file
 

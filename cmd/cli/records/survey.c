@@ -259,14 +259,20 @@ int survey_has_subject(struct survey *s, struct serde *serde, struct str topic,
 	return t->parts[part].of_subject != nullptr;
 }
 
+int survey_seen_format(struct survey *s, struct str topic, enum serde_part part)
+{
+	const struct part_format *seen = &survey_topic(s, topic)->parts[part];
+
+	return seen->has_schema == seen->has_plain ? -1 : seen->has_schema;
+}
+
 int survey_check_format(struct survey *s, struct str topic, enum serde_part part,
 			bool is_serialized, struct err *err)
 {
-	const struct part_format *seen = &survey_topic(s, topic)->parts[part];
 	const char *word = part == SERDE_KEY ? "key" : "value";
 	int rc = survey_sample_formats(s, topic, err);
 
-	if (rc < 0 || seen->has_schema == seen->has_plain || seen->has_schema == is_serialized)
+	if (rc < 0 || survey_seen_format(s, topic, part) != !is_serialized)
 		return rc;
 	if (is_serialized)
 		return err_set(err, E_INVALID,

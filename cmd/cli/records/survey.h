@@ -49,6 +49,9 @@ MUST_USE int survey_advise_text(enum serde_part part, int rc, struct err *err);
 
 /* Takes the sample for survey_check_format() now, before the caller's own records are in it. */
 MUST_USE int survey_sample_formats(struct survey *s, struct str topic, struct err *err);
+/* Whether the newest records that have this part all have a schema (1), none has (0), or neither
+ * holds (-1). Needs survey_sample_formats(). */
+int survey_seen_format(struct survey *s, struct str topic, enum serde_part part);
 /* E_INVALID if all of the topic's newest records contradict the way in which this part would be
  * written. The message names the option for each intention. */
 MUST_USE int survey_check_format(struct survey *s, struct str topic, enum serde_part part,
