@@ -246,6 +246,12 @@ static struct flow visit_operator(const struct jq_expr *expr, struct flow input,
 			f.subject = JQ_SUBJECT_OTHER;
 		}
 		return flow_compute(f, OUTPUT_VERDICT);
+	case JQ_ARITHMETIC:
+		/* `. + {a: 1}` merges the members, like `.a = 1`. */
+		if ((f.outputs & OUTPUT_RECORD) && expr->right &&
+		    (expr->left->kind == JQ_OBJECT || expr->right->kind == JQ_OBJECT))
+			f.subject = JQ_SUBJECT_MEMBER;
+		return flow_compute(f, OUTPUT_OTHER);
 	case JQ_ARRAY: return flow_compute(flow_collect(f), OUTPUT_OTHER);
 	case JQ_MEMBER:
 	case JQ_ELEMENT:

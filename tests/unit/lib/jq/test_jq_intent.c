@@ -103,9 +103,10 @@ static void what_is_read_is_known([[maybe_unused]] void **state)
 {
 	EXPECT(intent.read == JQ_SUBJECT_OTHER, ".", "values", ". != null", "$key.id > 1",
 	       "select($headers.a == \"b.c\") | $offset", "$timestamp / 1000 > now - 60");
-	EXPECT(intent.read == JQ_SUBJECT_VALUE, ". > 1", "test(\"a\")", "tojson", "numbers | $key");
+	EXPECT(intent.read == JQ_SUBJECT_VALUE, ". > 1", "test(\"a\")", "tojson", "numbers | $key",
+	       ". + 1", "-.", "{value: .} + {a: 1}");
 	EXPECT(intent.read == JQ_SUBJECT_MEMBER, "del(.a?)", "has(\"a\")", "{a}", ". as [$a] | $a",
-	       ". as $r | $key | $r.a");
+	       ". as $r | $key | $r.a", ". + {a: 1}", "{a: 1} + .");
 }
 
 int main(void)
