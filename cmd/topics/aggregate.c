@@ -308,7 +308,7 @@ static struct aggregate_group *aggregate_group(struct aggregate *t)
 	return g;
 }
 
-/* How many groups the record counts in, or E_MALFORMED. The results of two expressions cannot be
+/* How many groups the record counts in, or E_CLOSED, which is the line's fault. The results of two expressions cannot be
  * paired: with `--by .items[].name --sum .items[].price`, each name would get all prices. */
 static int64_t aggregate_result_count(const struct aggregate *t, struct err *err)
 {
@@ -320,7 +320,7 @@ static int64_t aggregate_result_count(const struct aggregate *t, struct err *err
 		if (!d->column || d->column->count == 1)
 			continue;
 		if (multiple && d->column->count > 1)
-			return err_set(err, E_MALFORMED,
+			return err_set(err, E_CLOSED,
 				       "'%s' and '%s' both have several results, which cannot be "
 				       "paired",
 				       d->text, multiple);

@@ -48,7 +48,7 @@ static const struct opt count_opts[] = {
 	 .help = "Fail if the groups need more than this size; by default, half of the memory that "
 		 "the process may use."},
 	OPTS_SCAN_RANGE(0),
-	OPTS_SELECTION,
+	OPTS_COUNTED_SELECTION,
 	{"skip-message-on-error", OPT_FLAG, AT(skips_errors),
 	 .help = "Leave out the records that cannot be decoded, or on which an expression fails."},
 	{"output", OPT_STRING, AT(output.format), .arg = "format", .complete = COMPLETE_WORDS,

@@ -85,7 +85,7 @@ static const struct opt wait_opts[] = {
 		 "the selection."},
 	{"since", OPT_STRING, AT(records.since), .arg = "time",
 	 .help = "Select records whose timestamp is this time or later, such as 5m or now."},
-	OPTS_SELECTION,
+	OPTS_COUNTED_SELECTION,
 	{"skip-message-on-error", OPT_FLAG, AT(records.skips_errors),
 	 .help = "Skip records for which a filter fails instead of exiting."},
 	OPTS_DECODING,

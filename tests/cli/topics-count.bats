@@ -80,7 +80,7 @@ eve             1                 -"
 	rows "false,2 ,1 true,1" --by '.n > 1.7'
 	rows "x,2 ,1 y,1" --by '.items[].sku'
 	rows "$T,4,9" --sum '.items[].n'
-	counts 1 "$T" --by '.items[].sku' --sum '.items[].n'
+	counts 1 "$T" --by '.items[].sku' --sum '.items[].n' --skip-message-on-error
 	err_has "cannot be paired"
 }
 

@@ -17,6 +17,15 @@ struct selection_args {
 /* For a command whose arguments have a `selection` field. */
 /* clang-format off */
 #define OPTS_SELECTION \
+	OPTS_SELECTION_WITH("Filter or transform values with jq", \
+			    "Run a jq expression on each value: a condition selects records, and " \
+			    "the results of any other expression replace the value.")
+/* The same, for a command that prints no values. */
+#define OPTS_COUNTED_SELECTION \
+	OPTS_SELECTION_WITH("Only records that pass this jq test", \
+			    "Select records for which a result of this jq expression is neither " \
+			    "false nor null. It does not change the value.")
+#define OPTS_SELECTION_WITH(jq_summary, jq_help) \
 	{"key", OPT_LIST, AT(selection.keys), .arg = "key", .brief = 'k', \
 	 .flags = OPT_OWN | OPT_STRICT_BRIEF, \
 	 .summary = "Only records with this key", \
@@ -44,9 +53,7 @@ struct selection_args {
 	 .help = "Match the regular expressions only against JSON as it is written, without " \
 		 "decoding its escaped letters and slashes."}, \
 	{"jq", OPT_STRING, AT(selection.jq), .arg = "expression", .flags = OPT_OWN, \
-	 .summary = "Filter or transform values with jq", \
-	 .help = "Run a jq expression on each value: a condition selects records, and the " \
-		 "results of any other expression replace the value."}
+	 .summary = jq_summary, .help = jq_help}
 /* clang-format on */
 
 #endif
