@@ -159,6 +159,7 @@ static void test_only_exact_synonyms_of_reads_are_run(void **state UNUSED)
 	assert_false(expect("tail t -g g", "consumer t -g g"));
 	assert_false(expect("tail t -G g", "consumer t -G g --tail 10"));
 	assert_false(expect("tail t --exec true", "consumer t --exec true --tail 10"));
+	assert_true(expect("consumer -C t -r r:8081", "consumer t --registry r:8081"));
 	assert_true(expect("consumer t -s value=avro -r http://r",
 			   "consumer t --value-format avro --registry http://r"));
 	assert_false(expect("consumer t -G g --oldest", "consumer t -G g --from-beginning"));
