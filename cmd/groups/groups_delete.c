@@ -610,6 +610,22 @@ static int delete_with_undo(struct groups *g, struct position *items, size_t cou
 	return rc;
 }
 
+/* The partitions that --topic names. A dry run marks those that the broker would not find. */
+static int delete_named_partitions(struct groups *g, struct position **items, size_t *count,
+				   struct err *err)
+{
+	struct metadata_index topics;
+	int rc = groups_topic_args(g, items, count, &topics, err);
+
+	for (size_t i = 0; rc == 0 && offsets_is_dry(g) && i < *count; i++) {
+		struct position *p = &(*items)[i];
+
+		if (!p->error && !metadata_index_partition(&topics, p->topic, p->partition))
+			p->error = KERR_UNKNOWN_TOPIC_OR_PARTITION;
+	}
+	return rc;
+}
+
 int groups_delete_offsets(void *ctx, struct err *err)
 {
 	struct groups *g = ctx;
@@ -634,7 +650,7 @@ int groups_delete_offsets(void *ctx, struct err *err)
 	else if (is_share)
 		items = share_topic_args(g, &count);
 	else
-		rc = groups_topic_args(g, &items, &count, NULL, err);
+		rc = delete_named_partitions(g, &items, &count, err);
 	if (rc == 0 && is_share)
 		count = share_whole_topics(items, count);
 	change = (struct group_commit){.group = group, .is_share = is_share};
@@ -646,7 +662,8 @@ int groups_delete_offsets(void *ctx, struct err *err)
 	/* Apache's tools report a failure of the whole request in the row of each partition. */
 	if (why.code != 0 && !g->policy.has_java_errors) {
 		*err = why;
-		return why.code;
+		groups_explain_missing(g, group, &(struct group_listing){}, err);
+		return err->code;
 	}
 	for (size_t i = 0; i < count; i++) {
 		if (items[i].error == 0)

@@ -58,6 +58,9 @@ field()
 	run -2 kav_b groups delete-offsets "$T" --all-topics -p 0
 	run -2 kav_b groups delete-offsets "$T" -t "$T:1" -p 0
 	run -2 kav_b groups delete-offsets "$T" -t "$T" -p ''
+	run -1 kav_b groups delete-offsets "$T" -t "$T" -p 9 --dry-run
+	run -5 kav_b groups delete-offsets "$T-none" -t "$T"
+	out_has "group '$T-none' does not exist"
 	kav_b groups delete-offsets "$T" -t "$T" -p 0,2
 	own groups describe "$T" --json
 	[ "$(field '.offsets[] | select(.currentOffset != null) | .partition')" = 1 ]
