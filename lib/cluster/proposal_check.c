@@ -213,7 +213,8 @@ static void check_fact(struct check *c, const struct fact *fact, bool is_needed)
 	tally_add(&c->risks->of[RISK_UNCHECKED], c->arena, "%s", err_message(&fact->why));
 }
 
-static int check_completeness(struct check *c, bool concerns_all, struct err *err)
+static int check_completeness(struct check *c, const struct proposal *p, bool concerns_all,
+			      struct err *err)
 {
 	const struct cluster_state *s = &c->before;
 	struct hidden_topics hidden = {.arena = c->arena};
@@ -233,6 +234,9 @@ static int check_completeness(struct check *c, bool concerns_all, struct err *er
 	if (hidden.count > 0)
 		tally_add(&c->risks->of[RISK_UNCHECKED], c->arena, "not authorized to describe %s",
 			  hidden_text(&hidden));
+	if (hidden.count > 0 && p->changes[0].kind == PROPOSE_UNREGISTER)
+		tally_add(&c->risks->of[RISK_UNREGISTERED], c->arena,
+			  "perhaps some of those that ACLs hide");
 	check_fact(c, &hidden.search, true);
 	return rc;
 }
@@ -278,7 +282,7 @@ static int check_topics(const struct proposal *p, struct client *client, struct 
 		rc = proposal_judge_owners(p, &c.before, client, out, err);
 	if (rc == 0 && (needs & STATE_OFFSETS) && !c.before.has_outage)
 		rc = check_unread(&c, &out->of[RISK_UNREAD], err);
-	return rc < 0 ? rc : check_completeness(&c, !names, err);
+	return rc < 0 ? rc : check_completeness(&c, p, !names, err);
 }
 
 /* The remaining voters must commit the removal, and everything after it (KIP-853). */

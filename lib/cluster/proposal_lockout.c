@@ -32,7 +32,7 @@ struct lockout {
 	struct arena *arena;
 	struct risks *risks;
 	struct cluster_acls before, after;
-	struct cluster_acls removed_grants; /* of CLUSTER_ACTION, to no known node */
+	struct cluster_acls removed_grants; /* of CLUSTER_ACTION or ALL, to no known node */
 	bool has_report;
 };
 
@@ -82,7 +82,9 @@ static void lockout_apply(struct lockout *l, const struct proposal *p,
 			l->before.items[l->before.count++] = acl;
 			if (!removes_acl(p, &acl))
 				l->after.items[l->after.count++] = acl;
-			else if (acl.operation == ACL_CLUSTER_ACTION && acl.permission == ACL_ALLOW)
+			else if ((acl.operation == ACL_CLUSTER_ACTION ||
+				  acl.operation == ACL_ALL) &&
+				 acl.permission == ACL_ALLOW)
 				l->removed_grants.items[l->removed_grants.count++] = acl;
 		}
 	}
@@ -251,10 +253,15 @@ int proposal_judge_lockout(const struct proposal *p, struct client *client, stru
 		lockout_apply(&l, p, acls);
 		rc = lockout_ask_nodes(&l, &batch, fact, err);
 	}
-	/* A report lacks the nodes that have not fetched, such as a dedicated active controller. */
-	for (size_t i = 0; i < l.removed_grants.count; i++)
-		tally_add(&out->of[RISK_CLUSTER_ACTION], l.arena, "%.*s",
-			  STR(l.removed_grants.items[i].principal));
+	/* A report lacks the nodes that have not fetched, such as a dedicated active controller.
+	 * Beside one, ALL is an administrator's. */
+	for (size_t i = 0; i < l.removed_grants.count; i++) {
+		const struct acl *grant = &l.removed_grants.items[i];
+
+		if (!l.has_report || grant->operation == ACL_CLUSTER_ACTION)
+			tally_add(&out->of[RISK_CLUSTER_ACTION], l.arena, "%.*s",
+				  STR(grant->principal));
+	}
 	admin_batch_fini(&batch);
 	return rc;
 }

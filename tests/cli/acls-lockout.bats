@@ -180,6 +180,21 @@ acl_count_is()
 	# It may be that of the active controller, which no report names.
 	run -0 --separate-stderr as root acls remove --cluster --dry-run
 	err_has "warning: a node that loses ClusterAction stops working: User:ann"
+	# All includes it, but is usually an administrator's.
+	passes root acls add --cluster --allow-principal User:eve --operation All
+	wait_for 60 acl_count_is 4
+	run -0 --separate-stderr as bob acls remove --cluster --dry-run
+	err_has "User:eve"
+	run -0 --separate-stderr as root acls remove --cluster --dry-run
+	[[ $stderr != *User:eve* ]]
+}
+
+@test "cluster unregister: topics that ACLs hide may have replicas on the broker" {
+	start_cluster "User:root;User:ANONYMOUS"
+	passes root acls add --topic '*' --allow-principal User:ann --operation All
+	wait_for 60 acl_count_is 1
+	refused "perhaps some of those that ACLs hide" bob cluster unregister --id 2
+	as bob cluster unregister --id 2 --force --dry-run
 }
 
 @test "restore, migrate: another cluster's ACLs do not lock out the target's nodes" {
