@@ -1,5 +1,6 @@
 #include "cmd/cluster/deployment.h"
 
+#include "cmd/cli/admin/config_words.h"
 #include "cmd/cli/command.h"
 
 #include "base/host_port.h"
@@ -322,6 +323,8 @@ static int configs_check(const struct props *configs, struct err *err)
 		if (!config_def_find(CONFIG_RESOURCE_BROKER, str_of(key)) &&
 		    !config_has_known_prefix(key))
 			return err_set(err, E_USAGE, "--override: unknown broker config %s", key);
+		if (config_check_unit(str_of(key), str_of(configs->items[i].value), err) < 0)
+			return err_add(err, E_USAGE, "--override");
 	}
 	return 0;
 }
@@ -343,8 +346,13 @@ static void common_configs(struct props *p, const char *cluster_id, unsigned nod
 	props_set(p, "listener.name.internal.ssl.client.auth", "required");
 	configs_set_scram(p, "client");
 	props_set(p, "authorizer.class.name", SECURE_AUTHORIZER);
-	for (size_t i = 0; i < overrides->count; i++)
-		props_set(p, overrides->items[i].key, overrides->items[i].value);
+	for (const struct prop *o = overrides->items; o < overrides->items + overrides->count;
+	     o++) {
+		const struct str value = config_number(&p->arena, CONFIG_RESOURCE_BROKER,
+						       str_of(o->key), str_of(o->value));
+
+		props_set(p, o->key, value.data);
+	}
 	configs_add_super_user(p, NODE_PRINCIPAL);
 	configs_add_super_user(p, "User:" ADMIN_USER);
 }

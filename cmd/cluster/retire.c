@@ -363,17 +363,25 @@ static int retire_drain(struct retirement *r, struct err *err)
 		.throttle = r->args->throttle > 0 ? r->args->throttle : -1,
 		.dir_throttle = -1,
 	};
+	struct reassign fresh = {.run = r->run,
+				 .policy = reassign_policy_of(r->run),
+				 .arena = &r->run->arena,
+				 .args = &args,
+				 .format = r->format,
+				 .client = r->client};
+
+	/* It cannot be told from a throttle that is meant to stay. */
+	if (reassign_is_throttled(&fresh))
+		warning(WARN_CONSEQUENCE,
+			"replication is already throttled, and stays so; if a killed run has left "
+			"that: %s",
+			advise(fresh.arena, &args.cluster, "reassign --clear-throttles"));
+
 	int rc = args.dry_run ? 0 : retire_await_moves(r, err);
 
 	while (rc == 0) {
-		struct reassign *drain = arena_alloc(&r->run->arena, sizeof(*drain));
+		struct reassign *drain = arena_memdup(fresh.arena, &fresh, sizeof(fresh));
 
-		*drain = (struct reassign){.run = r->run,
-					   .policy = reassign_policy_of(r->run),
-					   .arena = &r->run->arena,
-					   .args = &args,
-					   .format = r->format,
-					   .client = r->client};
 		rc = reassign_drain(drain, retire_cordon, r, err);
 		r->step_count += drain->plan.part_count > 0;
 		if (drain->signal && (rc == 0 || rc == E_INTERRUPTED)) {

@@ -111,6 +111,8 @@ MUST_USE int reassign_prefer(struct reassign *r, const struct metadata_index *me
 			     const struct topic_partition *items, size_t count, int32_t broker,
 			     struct err *err);
 MUST_USE int reassign_clear_throttles(struct reassign *r, struct err *err);
+/* Whether a live broker is known to have a replication throttle. */
+bool reassign_is_throttled(struct reassign *r);
 MUST_USE int reassign_verify(struct reassign *r, struct err *err);
 MUST_USE int reassign_cancel(struct reassign *r, struct err *err);
 MUST_USE int reassign_list(struct reassign *r, struct err *err);

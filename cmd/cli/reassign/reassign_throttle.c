@@ -510,6 +510,19 @@ static int throttles_find(struct reassign *r, struct config_change **out, size_t
 	return rc;
 }
 
+bool reassign_is_throttled(struct reassign *r)
+{
+	struct err ignored = {};
+
+	if (ask_nodes(r, &r->live, &ignored) < 0)
+		return false;
+
+	struct config_change *rates = brokers_changes(r, r->live, rate_names, 2, NULL);
+
+	return ask_config_values(r, rates, (size_t)r->live.count, &ignored) == 0 &&
+	       changes_keep_set(rates, (size_t)r->live.count) > 0;
+}
+
 int reassign_clear_throttles(struct reassign *r, struct err *err)
 {
 	struct config_change *found = NULL, *deletions;
