@@ -130,24 +130,26 @@ static bool last_write_precedes(const struct last_write *w, int64_t arrival_ms)
 	return w->status != LAST_WRITE_NEVER && w->timestamp < arrival_ms - ARRIVAL_DELAY_MS_MAX;
 }
 
-/* The leaders of the topics whose records may have arrived long after their timestamps. */
-static struct ids arrivals_leaders(const struct last_write *writes, size_t count,
+/* The brokers that may have led the topics whose records may have arrived long after their
+ * timestamps. */
+static struct ids arrivals_brokers(const struct last_write *writes, size_t count,
 				   struct arena *arena)
 {
-	struct ids leaders = {0};
+	struct ids brokers = {0};
 	int64_t now_ms = clock_wall_ms();
 
 	for (const struct last_write *w = writes; w < writes + count; w++) {
 		if (!last_write_precedes(w, now_ms))
 			continue;
 		for (int32_t i = 0; i < w->topic->partitions_count; i++) {
-			int32_t id = w->topic->partitions[i].leader_id;
+			const struct metadata_response_partition *p = &w->topic->partitions[i];
+			const struct ids isr = {p->isr_nodes, p->isr_nodes_count};
 
-			if (id >= 0 && !ids_have(leaders, id))
-				leaders = ids_union(arena, leaders, (struct ids){&id, 1});
+			if (p->leader_id >= 0 && !ids_contain(brokers, isr))
+				brokers = ids_union(arena, brokers, isr);
 		}
 	}
-	return leaders;
+	return brokers;
 }
 
 static int last_write_order(const void *name, const void *element)
@@ -161,9 +163,9 @@ static int last_write_order(const void *name, const void *element)
 static int arrivals_read(struct admin_batch *batch, struct last_write *writes, size_t count,
 			 struct err *err)
 {
-	const struct ids leaders = arrivals_leaders(writes, count, &batch->arena);
-	const struct activity_query query = {ACTIVITY_CLIENTS, .broker_ids = leaders.items,
-					     .broker_count = (size_t)leaders.count};
+	const struct ids brokers = arrivals_brokers(writes, count, &batch->arena);
+	const struct activity_query query = {ACTIVITY_CLIENTS, .broker_ids = brokers.items,
+					     .broker_count = (size_t)brokers.count};
 	const struct cluster_activity activity =
 		cluster_activity_read(batch, &query, &batch->arena);
 	int64_t now_ms = clock_wall_ms();

@@ -98,6 +98,16 @@ is_cordoned()
 	kav_b configs describe --broker "$1" | grep -q cordoned.log.dirs
 }
 
+is_throttled()
+{
+	kav_b configs describe --broker "$1" | grep -q throttled.rate
+}
+
+is_unthrottled()
+{
+	! is_throttled "$1"
+}
+
 # Whether the controller has learnt of the cordon.
 refuses_replicas()
 {
@@ -129,6 +139,26 @@ steps()
 	run -0 kav_b topics describe led --broker 4 --json
 	[ "$(jq -c '[.partitions[].partition]' <<<"$output")" = "[1]" ]
 	kav_b topics delete led --wait
+}
+
+@test "topics list --idle: the former leader knows of an arrival" {
+	kav_b topics create moved --replica-assignment 1:2 --config retention.ms=-1 --wait
+	kav_b producer moved --value v --timestamp 2020-01-01T00:00:00Z
+	kav_b elect --topic moved --to 2
+	run -0 --separate-stderr kav_b topics list moved --idle 30d
+	out ""
+	kav_b topics delete moved --yes
+}
+
+@test "retire: names the throttle that a killed run has left" {
+	kav_b configs set --broker 1 leader.replication.throttled.rate=20480
+	wait_for 60 is_throttled 1
+	run -0 --separate-stderr kav_b cluster retire 4 --dry-run
+	err_has "reassign --clear-throttles"
+	kav_b reassign --clear-throttles
+	wait_for 60 is_unthrottled 1
+	run -0 --separate-stderr kav_b cluster retire 4 --dry-run
+	[[ $stderr != *throttle* ]]
 }
 
 @test "retire: a dry run, an unknown node and an impossible drain change nothing" {
