@@ -472,8 +472,8 @@ static void server_log_durability(const struct server *server)
 	if (config_is_broker(server->config) &&
 	    config_bool(server->config, CONFIG_KAVKA_FLUSH_UNREPLICATED_ENABLE))
 		say_info("acks=all waits for a sync unless the in-sync replicas span two racks: to "
-			 "avoid it, declare them with broker.rack, or accept losses on a power cut "
-			 "with kavka.flush.unreplicated.enable=false");
+			 "avoid it, give the brokers different values of broker.rack, or accept "
+			 "losses on a power cut with kavka.flush.unreplicated.enable=false");
 }
 
 /* Test fixtures wait for these lines of Apache Kafka. Those that were written for ZooKeeper mode,
