@@ -1,7 +1,9 @@
-/* Without --group and --topic: the causes in the groups that lag. */
+/* Without --group: the causes in the groups that lag. With --topic, only in those whose commits lie
+ * outside of its records. */
 #include "cmd/doctor/doctor_int.h"
 
 #include "base/clock.h"
+#include "client/metadata_reuse.h"
 #include "diagnosis/broker_facts.h"
 #include "diagnosis/group_facts.h"
 
@@ -45,7 +47,10 @@ static int lagging_order(const void *a, const void *b)
 static size_t lagging_list(struct doctor *d, struct lagging_group **out, bool *is_whole)
 {
 	struct arena *a = &d->run->arena;
-	struct cluster_state s = cluster_state_of(a, d->metadata);
+	const struct str topic = str_of(d->args->topic);
+	const struct metadata_index all = metadata_index_of(a, d->metadata);
+	struct cluster_state s = cluster_state_of(
+		a, d->args->topic ? metadata_index_select(&all, &topic, 1) : d->metadata);
 	struct timed_reader reader;
 	size_t count = 0;
 
@@ -58,10 +63,10 @@ static size_t lagging_list(struct doctor *d, struct lagging_group **out, bool *i
 	timed_reader_fini(&reader);
 	*out = arena_array(a, s.group_count + 1, sizeof(**out));
 	for (const struct group_view *view = s.groups; view < s.groups + s.group_count; view++) {
-		const struct lag_sum lag = timed_reader_lag(&s, view, STR_NULL);
+		const struct lag_sum lag = timed_reader_lag(&s, view, topic);
 		const bool is_out_of_range = lag.removed > 1 || view_is_beyond_end(&s, view);
 
-		if (lag.known > 0 || is_out_of_range)
+		if ((lag.known > 0 && !d->args->topic) || is_out_of_range)
 			(*out)[count++] = (struct lagging_group){view, lag.known, is_out_of_range};
 	}
 	qsort(*out, count, sizeof(**out), lagging_order);
@@ -106,7 +111,7 @@ void doctor_lagging_groups(struct doctor *d)
 	size_t count = lagging_list(d, &groups, &is_whole), examined = 0;
 	int64_t until_ms = clock_mono_ms() + d->args->timeout_ms;
 
-	if (count == 0 && is_whole)
+	if (count == 0 && (is_whole || d->args->topic))
 		return;
 	finding_section(d, "groups");
 	inquiry_init(&q, d->client, &d->run->arena, d->args->timeout_ms);

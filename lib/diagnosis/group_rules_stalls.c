@@ -1,5 +1,6 @@
 /* Why a group stands still or pauses. */
 #include "diagnosis/group_rules.h"
+#include "diagnosis/review_rules.h"
 
 #include "base/text_list.h"
 #include "diagnosis/broker_facts.h"
@@ -16,6 +17,7 @@
 /* A test of resuming starts its consumer once or twice. */
 #define REVIEW_CRASH_COUNT_MIN 3
 #define SEEKS_MIN 3
+#define SEEK_ADVICE "it seeks back, as a retry does, so check its log for errors at this record"
 /* After so many commits of one record each, the application is taken to commit every record. */
 #define SINGLE_COMMITS_MIN 10
 /* The default of max.poll.records. */
@@ -452,8 +454,7 @@ static struct fetching fetching_of(const struct facts *facts, struct finding *f,
 		return (struct fetching){arena_printf(f->arena,
 						      "; its fetches have gone back %s times",
 						      quote_count(f, p->rewinds)),
-					 .advice = "it seeks back, as a retry does, so check its "
-						   "log for errors at this record"};
+					 .advice = SEEK_ADVICE};
 	if (p->last_age_ms - p->connection_idle_ms >= GROUP_PATIENCE_MS)
 		return (struct fetching){
 			arena_printf(f->arena,
@@ -497,12 +498,43 @@ static bool assignee_is_stuck(const struct facts *facts, const struct assignee *
 	       a->lag >= RARE_COMMIT_RECORDS_MAX;
 }
 
+/* For a finished run: its last member was still seeking back when it left. */
+static void review_stuck_member(const struct facts *facts, struct finding *f)
+{
+	const struct group_facts *g = facts->group;
+	const struct membership *m = g->timeline.memberships;
+
+	for (const struct group_input *in = g->inputs; m && in < g->inputs + g->input_count; in++) {
+		const struct node_activity_position *p;
+		size_t count =
+			activity_positions(facts->review->activity, in->topic, in->partition, &p);
+
+		if (in->at.committed < 0 || in->lag.known == 0 ||
+		    m->left_ms - group_input_moved_ms(g, in) < GROUP_PATIENCE_MS)
+			continue;
+		for (; count > 0; count--, p++) {
+			if (!sender_is(&p->sender, m->client_id, m->host) ||
+			    !position_keeps_seeking(p))
+				continue;
+			finding_state(f, SEVERITY_WARN, CAUSE_LIKELY, group_subject(f, g),
+				      "%s was stuck: it has not committed %s beyond offset %" PRId64
+				      ", and its fetches have gone back %s times",
+				      review_cite_member(facts, f), cite_input(f, in),
+				      in->at.committed, quote_count(f, p->rewinds));
+			finding_advise(f, SEEK_ADVICE);
+			return;
+		}
+	}
+}
+
 void rule_stuck_member(const struct facts *facts, struct finding *f)
 {
 	const struct group_facts *g = facts->group;
 	const struct assignee *worst = NULL;
 	size_t stuck_count = 0, crashed_count;
 
+	if (g->view.member_count == 0 && facts->review)
+		review_stuck_member(facts, f);
 	if (g->view.member_count == 0 || crash_input(g, &crashed_count))
 		return;
 	for (const struct assignee *a = g->assignees; a < g->assignees + g->assignee_count; a++) {

@@ -262,6 +262,20 @@ def commits_go_back(is_flawed):
     client.close()
 
 
+def retries(is_flawed):
+    """The record succeeds in the end."""
+    write(producer(), "orders", 8)
+    client = consumer("orders")
+    client.commit(list(read(client, 4))[-1], asynchronous=False)
+    for _ in range(22):
+        record = next(read(client, 1))
+        time.sleep(1)
+        client.seek(TopicPartition("orders", record.partition(), record.offset()))
+    if not is_flawed:
+        client.commit(next(read(client, 1)), asynchronous=False)
+    client.close()
+
+
 def no_flush(is_flawed):
     """A flush."""
     client = producer(linger_ms=60_000)

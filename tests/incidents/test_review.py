@@ -75,6 +75,11 @@ def test_librdkafka(tmp_path, name, kind):
     check(tmp_path, application(name, kind), kind, MISTAKES[name])
 
 
+@pytest.mark.parametrize("kind", [pytest.param(k, id=f"{k}-slow") for k in ("flawed", "correct")])
+def test_a_member_that_retried_until_it_left_was_stuck(tmp_path, kind):
+    check(tmp_path, application("retries", kind), kind, ("WARN", "stuck-member", "gone back"))
+
+
 def test_slow_idle_members_were_not_evicted(tmp_path):
     check(tmp_path, application("slow_idle"), "correct")
 
@@ -239,9 +244,11 @@ def test_records_that_were_deleted_unread_are_lost():
 "$KAVKA" groups reset billing --create --topic orders:0 --to-offset 1 --execute
 echo '{"version":1,"partitions":[{"topic":"orders","partition":0,"offset":4}]}' |
     "$KAVKA" delete-records --offset-json-file /dev/stdin
-"$KAVKA" doctor --json | jq -r 'select(.status == "WARN" and .subject == "billing").cause'"""
+for scope in "" --topic=orders --topic=small; do
+    "$KAVKA" doctor $scope --json | jq -r 'select(.status == "WARN" and .subject == "billing").cause'
+done"""
     done = run("--doctor", "--", "sh", "-ec", script)
-    assert done.stdout.endswith("records-lost\n"), done.stderr
+    assert done.stdout.count("records-lost\n") == 2, done.stderr
     assert "WARN  billing: records were deleted before it read them" in done.stderr
 
 

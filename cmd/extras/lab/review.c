@@ -430,7 +430,7 @@ static void review_write_summary(const struct review *r, struct out *out, size_t
 		out_printf(out, " wrote %s record%s", quote_count(&f, r->written_count),
 			   r->written_count == 1 ? "" : "s");
 	if (r->written_count >= 0 && r->read_count > 0)
-		out_printf(out, " and read %s", quote_count(&f, r->read_count));
+		out_printf(out, " and fetched %s", quote_count(&f, r->read_count));
 	out_byte(out, '\n');
 }
 
