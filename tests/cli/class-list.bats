@@ -227,8 +227,10 @@ refused()
 	done
 	list Name,Note Ann Ben,late
 	previews .user "ann ben"
-	list ID,Name 1,Ann Total,1
-	refused "line 3 looks like a heading or footer"
+	for row in Total,1 'Summe,1 Studentin'; do
+		list ID,Name 1,Ann "$row"
+		refused "line 3 looks like a heading or footer"
+	done
 	list Name,Note Ann,late ,absent
 	refused "line 3 has no name"
 	list 'Last name,First name,ID' Page,Al,1 Date,Jo,2 Class,Bo,3

@@ -419,7 +419,8 @@ static bool row_is_footer(const struct table *t, const struct row *row)
 {
 	const int first = __builtin_ctzll(row->filled);
 
-	return (t->names & BIT(first) && class_title_is_label(t->a, row->cells[first])) ||
+	return (t->names & BIT(first) ? class_title_is_label(t->a, row->cells[first])
+				      : class_title_is_totals(t->a, row->cells[first])) ||
 	       class_title_is_totals(t->a, row_join(t->a, row, UINT64_MAX)) ||
 	       class_title_is_totals(t->a, row_join(t->a, row, t->names));
 }
