@@ -155,19 +155,24 @@ int avro_decimal_round(const struct avro_type *t, struct str *literal, struct ar
 {
 	const struct digits d = digits_of(*literal);
 
-	if (d.exponent >= 0 || d.count <= DBL_DIG || d.count > DBL_DECIMAL_DIG ||
+	if (d.exponent >= 0 || d.count < DBL_DIG || d.count > DBL_DECIMAL_DIG ||
 	    !avro_number_is_exact(&(struct json_node){.type = JSON_REAL, .text = *literal},
 				  AVRO_DOUBLE))
 		return 0;
-	if (d.count + d.exponent + t->scale > DBL_DIG)
+
+	const double number = strtod(literal->data, NULL);
+	const double step = nextafter(fabs(number), INFINITY) - fabs(number);
+
+	if (d.exponent + t->scale >= 0 && step >= pow(10, -t->scale))
 		return err_set(
 			err, E_MALFORMED,
-			"jq has computed %s, of which only %d digits are certain, too few for "
-			"a decimal of scale %d; round it in the expression",
-			literal->data, DBL_DIG, t->scale);
+			"jq has computed %s, whose last digits are uncertain in a decimal of "
+			"scale %d; round it in the expression",
+			literal->data, t->scale);
+	if (d.exponent + t->scale >= 0 || d.count + d.exponent + t->scale > DBL_DIG)
+		return 0;
 
-	const struct str rounded =
-		str_of(arena_printf(arena, "%.*g", DBL_DIG, strtod(literal->data, NULL)));
+	const struct str rounded = str_of(arena_printf(arena, "%.*g", DBL_DIG, number));
 
 	if (digits_of(rounded).exponent + t->scale >= 0)
 		*literal = rounded;

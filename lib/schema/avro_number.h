@@ -32,10 +32,10 @@ MUST_USE int avro_number_check_round_trip(const struct json_node *number, enum a
 MUST_USE int avro_decimal_encode(const struct avro_type *t, struct str literal, struct arena *arena,
 				 struct str *out, struct err *err);
 
-/* Removes the error of binary arithmetic from a computed fraction of more than 15 digits: with
- * scale 2, 468.28999999999996 becomes 468.29. *literal stays if it is not the text of a double, or
- * would still exceed the scale. May allocate in `arena`. E_MALFORMED: 15 digits do not reach the
- * last place of the scale. */
+/* Removes the error of binary arithmetic from a computed number that exceeds a decimal's scale:
+ * with scale 2, 468.28999999999996 becomes 468.29. That needs the text of a double, and 15 digits
+ * that reach the last place of the scale and fit it. Otherwise *literal stays. May allocate in
+ * `arena`. E_MALFORMED: the scale is finer than a double, and so would keep that error. */
 MUST_USE int avro_decimal_round(const struct avro_type *t, struct str *literal, struct arena *arena,
 				struct err *err);
 
