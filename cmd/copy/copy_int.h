@@ -445,7 +445,7 @@ struct conversion {
 	bool is_string; /* that text is the content of a JSON string */
 };
 
-/* Refuses a new job whose values would be plain among the target's with a schema, or the reverse. */
+/* Refuses a new job that would write plain values among those with a schema, or the reverse. */
 MUST_USE int schema_ids_check_formats(struct copying *c, struct err *err);
 /* Sets c->ids for a new job, or checks that the run can continue with them. */
 MUST_USE int schema_ids_decide(struct copying *c, enum job_standing progress, struct err *err);

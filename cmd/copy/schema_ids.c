@@ -75,7 +75,7 @@ static int ids_compare_logs(struct copying *c, struct err *err)
 	return rc;
 }
 
-/* Values that keep their format must not be the first of that format in the target. */
+/* The values must not be the first of their format in the target. */
 static int formats_compare(struct copying *c, const struct copy_topic *t, struct err *err)
 {
 	[[gnu::cleanup(survey_fini)]] struct survey from = {.client = c->source.client,
@@ -91,12 +91,13 @@ static int formats_compare(struct copying *c, const struct copy_topic *t, struct
 	const int ours = survey_seen_format(&from, t->name, SERDE_VALUE);
 	const int theirs = survey_seen_format(&to, target, SERDE_VALUE);
 
-	if (ours == 0 && theirs == 1)
+	/* With a registry, what passes --jq follows the target's subject. */
+	if (ours == 0 && theirs == 1 && !(c->options.edits && c->options.recoder))
 		return err_set(err, E_INVALID,
 			       "the newest values of %.*s have a schema, but those of %.*s are "
-			       "plain; to serialize them, add --jq . and if necessary --registry "
-			       "URL; to mix both, add --force",
-			       STR(target), STR(t->name));
+			       "plain; to serialize them with the subject %.*s-value, add --jq . "
+			       "and a registry; to mix both, add --force",
+			       STR(target), STR(t->name), STR(target));
 	if (ours == 1 && theirs == 0)
 		return err_set(err, E_INVALID,
 			       "the newest values of %.*s are plain, but those of %.*s have a "
@@ -111,8 +112,8 @@ int schema_ids_check_formats(struct copying *c, struct err *err)
 	const struct copy_options *o = &c->options;
 	int rc = 0;
 
-	/* An edit with a registry follows the target's subject, and a replay has no one target. */
-	if (o->forces || o->writes_text || o->pipe || (o->edits && o->recoder) || o->to_origin)
+	/* A command may print any format, and a replay has no one target. */
+	if (o->forces || o->writes_text || o->pipe || o->to_origin)
 		return 0;
 	for (size_t i = 0; rc == 0 && i < c->plan_count; i++)
 		if (target_has_records(c->plan[i]->target))

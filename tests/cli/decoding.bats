@@ -253,7 +253,9 @@ all_select()
 	k producer "$T" --value-format avro --value-schema "${ORDER/9,\"scale\":2/38,\"scale\":18}" \
 		<<<'{"id":1,"amount":0.15}'
 	run -1 k copy "$T" "$T-sum" --jq '.amount += 4.95'
-	out_has "only 15 digits are certain"
+	out_has "5.1000000000000005, whose last digits are uncertain"
+	run -1 k copy "$T" "$T-difference" --jq '.amount = 5.02 - 4.95'
+	out_has "whose last digits are uncertain"
 	k copy "$T" "$T-to" --jq '.amount |= ((. + 4.95) * 100 | round / 100)'
 	[ "$(k consumer "$T-to" --exit)" = '{"id":1,"amount":5.100000000000000000}' ]
 }
@@ -266,6 +268,8 @@ all_select()
 	out_has "the newest values of $T have a schema"
 	run -1 k copy "$T" "$T-text" --offset beginning --dry-run
 	out_has "the newest values of $T-text are plain"
+	run -1 k copy "$T" "$T-text" --offset beginning --jq '.id += 1'
+	out_has "add --to-format string"
 	k copy "$T-text" "$T" --offset beginning --jq .
 	[ "$(consumer_ --value-format avro | tail -1)" = "$SMALL" ]
 	k copy "$T" "$T-text" --offset beginning --to-format string
@@ -290,6 +294,7 @@ all_select()
 		done
 		k copy "$from" "$from-to" "${format[@]}" --jq '.a += 4.95'
 		[ "$(k consumer "$from-to" --exit "${format[@]}")" = '{"a":468.29,"r":1234567890123.456}' ]
+		k copy "$from" "$from-large" "${format[@]}" --jq '.a = 12345678901234.5 + 0.25'
 		# Each record has its own numbers.
 		k producer "$from" "${format[@]}" <<<'{"a":1,"r":2234567890123.456}'
 		run -1 k copy "$from" "$T-$RANDOM$RANDOM" "${format[@]}" \
