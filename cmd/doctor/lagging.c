@@ -8,6 +8,7 @@
 #include "diagnosis/group_facts.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 /* Each takes about ten round trips, and a share of INQUIRY_FETCH_BYTES. */
 #define GROUPS_EXAMINED_MAX 5
@@ -73,6 +74,25 @@ static size_t lagging_list(struct doctor *d, struct lagging_group **out, bool *i
 	return count;
 }
 
+static void inputs_narrow(struct group_facts *g, const char *topic)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < g->input_count; i++)
+		if (str_is(g->inputs[i].topic, topic))
+			g->inputs[count++] = g->inputs[i];
+	g->input_count = count;
+}
+
+static bool finding_is_wanted(const struct doctor *d, const struct finding *f)
+{
+	const char *cause = f->rule->cause;
+
+	if (d->args->topic && !word_in("records-lost commit-beyond-end", cause, strlen(cause)))
+		return false;
+	return f->rule->scope == SCOPE_GROUP && f->severity == SEVERITY_WARN;
+}
+
 /* Nobody has asked about this group, so it reports only warnings. The causes that concern the
  * group's clients have been reported for the whole cluster. */
 static bool lagging_examine(struct doctor *d, struct inquiry *q, const struct group_view *view)
@@ -90,6 +110,8 @@ static bool lagging_examine(struct doctor *d, struct inquiry *q, const struct gr
 
 	bool is_read = group_look(&g, q, q->arena);
 
+	if (is_read && d->args->topic)
+		inputs_narrow(&g, d->args->topic);
 	if (is_read) {
 		group_facts_complete(&g, q);
 		count = diagnose(
@@ -97,7 +119,7 @@ static bool lagging_examine(struct doctor *d, struct inquiry *q, const struct gr
 			q->arena, &found);
 	}
 	for (size_t i = 0; i < count; i++)
-		if (found[i].rule->scope == SCOPE_GROUP && found[i].severity == SEVERITY_WARN)
+		if (finding_is_wanted(d, &found[i]))
 			finding_cause(d, found[i]);
 	group_facts_fini(&g);
 	return is_read;

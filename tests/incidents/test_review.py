@@ -245,11 +245,23 @@ def test_records_that_were_deleted_unread_are_lost():
 echo '{"version":1,"partitions":[{"topic":"orders","partition":0,"offset":4}]}' |
     "$KAVKA" delete-records --offset-json-file /dev/stdin
 for scope in "" --topic=orders --topic=small; do
-    "$KAVKA" doctor $scope --json | jq -r 'select(.status == "WARN" and .subject == "billing").cause'
+    "$KAVKA" doctor $scope --json |
+        jq -r 'select(.status == "WARN" and .subject == "billing").cause'
 done"""
     done = run("--doctor", "--", "sh", "-ec", script)
     assert done.stdout.count("records-lost\n") == 2, done.stderr
     assert "WARN  billing: records were deleted before it read them" in done.stderr
+
+
+def test_doctor_names_the_losses_of_the_topic_in_question():
+    script = """for topic in events-eu orders; do
+    seq 5 | "$KAVKA" producer $topic --partition 0
+    "$KAVKA" groups reset billing --create --topic $topic:0 --to-offset 1 --execute
+    "$KAVKA" topics purge $topic --yes
+done >&2
+"$KAVKA" doctor --topic orders --json | jq -r 'select(.cause == "records-lost").message'"""
+    done = run("--", "sh", "-ec", script)
+    assert "orders-0" in done.stdout and "more" not in done.stdout, done.stderr
 
 
 def test_markers_are_not_counted_as_records():
