@@ -242,8 +242,10 @@ static int install_file(const struct install *in, const char *name, struct err *
 	if (rc < 0)
 		return rc == -ENOENT ? 0 : rc;
 	if (installed_file_differs(in, name)) {
-		if (rename(target, arena_printf(arena, "%s.old", target)) < 0)
-			rc = err_sys(err, -errno, "%s", target);
+		const char *old = arena_printf(arena, "%s.old", target);
+
+		if ((unlink(old) < 0 && errno != ENOENT) || link(target, old) < 0)
+			rc = err_sys(err, -errno, "%s", old);
 		else
 			output_say("Kept the previous %s as %s.old.\n", target, name);
 	}

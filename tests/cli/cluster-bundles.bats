@@ -53,7 +53,8 @@ checksums()
 @test "cluster init: racks, configs and fewer than three hosts" {
 	cluster init a b --racks r1 --override num.partitions=6 --override super.users=User:ops \
 		--override log.retention.ms=1h
-	[ "$(value broker.rack b) $(value num.partitions b) $(value log.retention.ms b)" = "r1 6 3600000" ]
+	[ "$(value broker.rack b) $(value num.partitions b)" = "r1 6" ]
+	[ "$(value log.retention.ms b)" = 3600000 ]
 	[ "$(value super.users b)" = 'User:admin;User:CN=node;User:ops' ]
 	[ "$(value process.roles b) $(value controller.quorum.bootstrap.servers b)" = "broker a:9093" ]
 	[ "$(value default.replication.factor b) $(value min.insync.replicas b)" = "2 1" ]
