@@ -493,8 +493,8 @@ int frame_main(const struct command *const *table, int argc, char **argv)
 	name = argc > 1 ? frame_restore_dash(argv[1]) : "help";
 	if (strcmp(name, "--version") == 0 || strcmp(name, "-V") == 0 ||
 	    strcmp(name, "version") == 0) {
-		if (argc > 2 && *name == '-' && *argv[2] != '-') {
-			print_error("kavka: %s takes no command or operand\n", name);
+		if (argc > 2 && *name == '-') {
+			print_error("kavka: %s takes no other arguments\n", name);
 			return EXIT_USAGE;
 		}
 		print_text("kavka %s (speaks Kafka %s) commit %s\n", KAVKA_VERSION, KAFKA_VERSION,

@@ -142,7 +142,7 @@ assert t["topic"] == sys.argv[2] and [p["partition"] for p in t["partitions"]] =
 		run -2 kavka "${words[@]}"
 		out_has "must stand alone"
 	done
-	run -2 kavka --version topics list
+	run -2 kavka --version -b x topics list
 	run -0 kavka topics --version
 	run -0 kavka kafka-topics --list --version
 }
