@@ -8,7 +8,7 @@ const FILTER = new RegExp(
 );
 const NUMBER = /^-?((0|[1-9]\d*)(\.\d+)?|\.\d+)(e[+-]?\d+)?$/i;
 const CONJUNCTION = /\s(and|or)\s|&&|\|\|/i;
-const DATE_LIKE = /^\d+([-./])\d+\1\d+/;
+const DATE_LIKE = /^(\d{4}([-./])\d\d?\2\d|\d\d?([-./])\d\d?\3\d{4})/;
 const TIME = new RegExp(`^${TIME_PATTERN}$`);
 
 /* A jq filter that gives milliseconds since 1970, from those or from ISO 8601, which is in `zone`
@@ -61,7 +61,8 @@ function condition(filter) {
 	}
 	if (/[<>]/.test(sign) && !isQuoted && DATE_LIKE.test(text))
 		throw new Error(
-			`The field filter "${filter}" is invalid. Expected a time such as 2027-01-08 09:00.`,
+			`The field filter "${filter}" is invalid. Expected a time such as ` +
+				"2027-01-08 09:00, or text in quotes.",
 		);
 	/* jq orders values of all types. */
 	return `(${path}${/[<>]/.test(sign) ? " | strings" : ""})? ${operator} ${JSON.stringify(text)}`;
