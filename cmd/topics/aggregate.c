@@ -308,7 +308,7 @@ static struct aggregate_group *aggregate_group(struct aggregate *t)
 	return g;
 }
 
-/* How many groups the record counts in, or E_CLOSED, which is the line's fault. The results of two expressions cannot be
+/* How many groups the record counts in, or E_CLOSED. The results of two expressions cannot be
  * paired: with `--by .items[].name --sum .items[].price`, each name would get all prices. */
 static int64_t aggregate_result_count(const struct aggregate *t, struct err *err)
 {

@@ -65,7 +65,7 @@ MUST_USE int aggregate_init(struct aggregate *t, const struct aggregate_options 
 /* Also after a failed aggregate_init(), or if it is zeroed. */
 void aggregate_fini(struct aggregate *t);
 
-/* E_TOO_LARGE once aggregate_is_full(), E_MALFORMED if the record cannot be counted,
+/* E_TOO_LARGE once aggregate_is_full(), E_CLOSED if the expressions do not go together,
  * or an error of jq_columns_run(). */
 MUST_USE int aggregate_add(struct aggregate *t, const struct record_view *v, struct err *err);
 
