@@ -318,6 +318,21 @@ static void replay_fini(struct replay *r)
 	arena_fini(&r->arena);
 }
 
+/* The journal is the obvious thing to delete, and the only copy of some records. */
+static int replay_explain_full(const struct replay *r, int rc, struct err *err)
+{
+	int64_t bytes = 0;
+	struct env_stat st;
+
+	for (size_t i = 0; i < r->files.count; i++)
+		if (r->env->ops->stat(r->env, r->files.items[i], &st) == 0)
+			bytes += st.size_bytes;
+	return err_set(err, rc,
+		       "%s: the disk is full: free up to %" PRId64 " KiB to restore acknowledged "
+		       "records from the journal, and do not remove " JOURNAL_FILE_PREFIX "*",
+		       r->dir, (bytes + 1023) / 1024);
+}
+
 int journal_replay(struct log_dir *dir, struct err *err)
 {
 	struct replay r = {.env = dir->env, .dir = dir->path};
@@ -327,6 +342,8 @@ int journal_replay(struct log_dir *dir, struct err *err)
 
 	if (rc == 0 && r.files.count > 0)
 		rc = replay_finish(&r, dir->parallel, err);
+	if (log_no_space(rc))
+		rc = replay_explain_full(&r, rc, err);
 	replay_fini(&r);
 	return rc;
 }

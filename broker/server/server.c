@@ -160,7 +160,8 @@ static int server_load_dir(struct server *server, unsigned index, struct err *er
 
 	if (rc == 0 && !dir->is_offline)
 		rc = log_dir_note_boot(dir, os_boot_id(boot_id), err);
-	if (!log_dir_is_failure(rc) ||
+	/* A full disk may have no room for the records of its journal. */
+	if ((!log_dir_is_failure(rc) && !log_no_space(rc)) ||
 	    strcmp(dir->path, config_metadata_log_dir(server->config)) == 0)
 		return rc;
 	server_dir_offline_at_start(server, index, err);

@@ -148,6 +148,31 @@ mount_small_disk()
 	echo again | "$KAVKA_BIN" producer events -b "$BROKER"
 }
 
+@test "broker: a directory without room for its journal's records stays offline, and keeps them" {
+	local segment
+
+	mount_small_disk
+	set -- --listen "$BROKER" --data "$PWD/data" --override "log.dirs=$PWD/data,$DISK/data"
+	start_broker "$@"
+	"$KAVKA_BIN" topics create events -p 2 --wait -b "$BROKER"
+	segment=$(echo "$DISK"/data/events-?/*0.log)
+	"$KAVKA_BIN" producer events -p 0 --value first -b "$BROKER"
+	"$KAVKA_BIN" producer events -p 1 --value first -b "$BROKER"
+	cp "$segment" synced # the next records fit into the journal of so small a disk
+	seq -f %03000g 4 | "$KAVKA_BIN" producer events -p 0 --sync -b "$BROKER"
+	seq -f %03000g 4 | "$KAVKA_BIN" producer events -p 1 --sync -b "$BROKER"
+	stopped KILL
+	cp synced "$segment"
+	: >"$DISK/data/.lock" # the ballast
+	run ! cp /dev/zero "$DISK/filler"
+	start_broker "$@"
+	grep -q "is offline: .* do not remove kavka.journal" err
+	stopped TERM
+	rm "$DISK/filler"
+	start_broker "$@"
+	[ "$("$KAVKA_BIN" topics count events -b "$BROKER")" = 10 ]
+}
+
 @test "broker: kcat's idempotent producer loses nothing on a disk that fills and empties" {
 	mount_small_disk
 	start_broker --listen "$BROKER" --data "$DISK/data"

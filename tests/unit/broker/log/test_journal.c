@@ -291,6 +291,23 @@ static void logs_sync_their_own_files_if_it_has_no_space(void **)
 	assert_survives(0);
 }
 
+static void a_replay_without_space_keeps_the_journal(void **)
+{
+	struct log_dir *dir;
+	struct err err = {};
+
+	cut_power();
+	blocking_allow(true);
+	assert_int_equal(log_dir_open(&dir, &f.env, "/data", nullptr), 0);
+	errors[SIM_WRITE] = -ENOSPC;
+	assert_int_equal(log_dir_load(dir, &err), -ENOSPC);
+	assert_non_null(strstr(err.text, "do not remove " JOURNAL_FILE_PREFIX));
+	log_dir_close(dir);
+	start();
+	for (unsigned i = 0; i < LOG_COUNT; i++)
+		assert_int_equal(log_end_offset(logs[i]), 2);
+}
+
 static void a_failed_sync_acknowledges_nothing(void **)
 {
 	assert_int_equal(try_append(0, SMALL_BYTES), 0);
@@ -652,6 +669,7 @@ int main(void)
 		TEST(the_files_are_bounded_and_reused),
 		TEST(logs_sync_their_own_files_while_it_is_full),
 		TEST(logs_sync_their_own_files_if_it_has_no_space),
+		TEST(a_replay_without_space_keeps_the_journal),
 		TEST(a_failed_sync_acknowledges_nothing),
 		TEST(entries_outlive_a_failed_sync_of_their_segment),
 		TEST(nothing_is_left_of_old_entries),
