@@ -48,6 +48,9 @@ static const struct {
 	{"ask_doctor", 1,
 	 "kavka consumer {prefix}sales --from-beginning --exit --format '%p %o %s\\n'\n"
 	 "=4 0 ^0 ([013] \\{\"total\":\\d+\\}|2 oops)$\n"},
+	{"compaction", 2,
+	 "kavka consumer {prefix}prices --from-beginning --exit --grep-key '^(tea|milk)$'\n"
+	 ">2 0 \n"},
 	{"compaction", 3,
 	 "kavka consumer {prefix}prices --from-beginning --exit --grep-key '^bread$'\n>1 0 \n"
 	 "kavka consumer {prefix}prices --from-beginning --exit --grep-key '^tea$'\n<1 0 ^\\d\n"},
@@ -60,12 +63,16 @@ static const struct {
 	 "kavka consumer {prefix}accounts --from-beginning --exit "
 	 "--isolation-level read_committed\n=0 0 oops\n"
 	 "kavka transactions list\n=1 0 ^{prefix}bank\\s.*CompleteAbort\n"},
+	{"keys", 4, "kavka topics describe {prefix}baskets\n=6 0 Partition: \\d\n"},
 	{"lag", 2,
 	 "kavka groups describe {prefix}display\n"
 	 "=1 0 ^{prefix}display +{prefix}readings +0 +(\\d+)\n"},
 	{"lag", 6,
 	 "kavka groups describe {prefix}archiver\n"
 	 "=1 0 ^{prefix}archiver +{prefix}readings +0 +([89]|\\d\\d+) +\\d+ +0\\s\n"},
+	{"offsets", 2,
+	 "kavka groups describe {prefix}post\n"
+	 "=1 0 ^{prefix}post +{prefix}letters +0 +([1-9]\\d*)\n"},
 	{"own_program", 3,
 	 "kavka topics list\n=1 0 ^{prefix}shipments$\n" SHIPMENTS
 	 "--grep-header 'run=^1$'\n>1 0 \n" SHIPMENTS
@@ -85,6 +92,12 @@ static const struct {
 	 "kavka consumer {prefix}seats --from-beginning --exit --format '%k=%s\\n'\n"
 	 "=2 1 ^(12B=tom|12A=)$\n"
 	 "kavka consumer {prefix}seats --latest --format '%k\\n'\n=0 0 ^12A$\n"},
+	{"racks", 5,
+	 "kavka groups describe {prefix}nearby\n=1 0 ^{prefix}nearby +{prefix}views +0 +[1-9]\n"},
+	{"record_batches", 3,
+	 "kavka topics analyze {prefix}batched\n=1 0 ^none +(\\d{1,3}) +(\\d{4,}) +(\\S+ \\S+)\n"},
+	{"retention", 2,
+	 "kavka offsets {prefix}clicks --time earliest\n=1 0 ^{prefix}clicks:0:([1-9]\\d*)$\n"},
 	{"schemas", 2,
 	 "kavka consumer {prefix}users --from-beginning --exit --grep '\\A(?!\\x00)' "
 	 "--format '%o\\n'\n=0 0 \n"
@@ -93,6 +106,12 @@ static const struct {
 	{"tiered-storage", 3,
 	 "kavka offsets {prefix}history --time earliest-local\n"
 	 "=1 0 ^{prefix}history:0:([1-9]\\d*)$\n"},
+	{"why_broker", 2,
+	 "kavka groups describe {prefix}statements\n"
+	 ">1 0 ^{prefix}statements +{prefix}wallets +\\d+ +[1-9]\n"},
+	{"why_broker", 3,
+	 "kavka groups describe {prefix}fraud\n>1 0 ^{prefix}fraud +{prefix}wallets +\\d+ "
+	 "+[1-9]\n"},
 };
 
 static uint32_t record_checksum(struct arena *a, const struct lesson *lesson, unsigned index)
