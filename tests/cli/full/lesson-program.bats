@@ -81,7 +81,7 @@ is_solved()
 {
 	sheet_is 'ann=3!' own_program --final
 	run -0 as ann lab lesson own_program --step 3 --check
-	out_has "None is lost."
+	out_has "All 15 purchases are shipped."
 }
 
 @test "own_program: a solution in Python" {
