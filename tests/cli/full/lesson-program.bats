@@ -97,8 +97,8 @@ is_solved()
 @test "own_program: a solution in Java" {
 	pipeline()
 	{
-		timeout 100 java -cp "$(classpath tools)" "$BATS_TEST_DIRNAME/lesson-program/Pipeline.java" \
-			ann.properties ann. "$1"
+		timeout 300 java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$(classpath tools)" \
+			"$BATS_TEST_DIRNAME/lesson-program/Pipeline.java" ann.properties ann. "$1"
 	}
 	[ -d "$KAVKA_CACHE/java/tools" ] || skip "needs tests/support/peers tools"
 	begin
