@@ -162,8 +162,11 @@ int avro_decimal_round(const struct avro_type *t, struct str *literal, struct ar
 
 	const double number = strtod(literal->data, NULL);
 	const double step = nextafter(fabs(number), INFINITY) - fabs(number);
+	/* A small difference has the error of its larger operands. */
+	const bool is_uncertain =
+		d.exponent < -DBL_DIG || (d.count > DBL_DIG && step >= pow(10, -t->scale));
 
-	if (d.exponent + t->scale >= 0 && step >= pow(10, -t->scale))
+	if (d.exponent + t->scale >= 0 && is_uncertain)
 		return err_set(
 			err, E_MALFORMED,
 			"jq has computed %s, whose last digits are uncertain in a decimal of "
