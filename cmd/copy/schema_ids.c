@@ -91,12 +91,19 @@ static int formats_compare(struct copying *c, const struct copy_topic *t, struct
 	const int ours = survey_seen_format(&from, t->name, SERDE_VALUE);
 	const int theirs = survey_seen_format(&to, target, SERDE_VALUE);
 
-	/* With a registry, what passes --jq follows the target's subject. */
-	if (ours == 0 && theirs == 1 && !(c->options.edits && c->options.recoder))
+	/* What passes --jq follows the target's subject. */
+	if (ours == 0 && theirs == 1 && c->options.edits && c->options.recoder) {
+		const struct recoding values = {.part = SERDE_VALUE, .from = t->name, .to = target};
+		const int rc = recoder_has_subject(c->options.recoder, &values, err);
+
+		if (rc != 0)
+			return MIN(rc, 0);
+	}
+	if (ours == 0 && theirs == 1)
 		return err_set(err, E_INVALID,
 			       "the newest values of %.*s have a schema, but those of %.*s are "
-			       "plain; to serialize them with the subject %.*s-value, add --jq . "
-			       "and a registry; to mix both, add --force",
+			       "plain; --jq . serializes them if a registry has the subject "
+			       "%.*s-value; to mix both, add --force",
 			       STR(target), STR(t->name), STR(target));
 	if (ours == 1 && theirs == 0)
 		return err_set(err, E_INVALID,

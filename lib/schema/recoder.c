@@ -500,6 +500,14 @@ static int route_accepts(struct recoder *r, const struct recoding *what, struct 
 	return rc;
 }
 
+int recoder_has_subject(struct recoder *r, const struct recoding *what, struct err *err)
+{
+	struct route *route = route_of(r, what, NULL);
+	const int rc = route_inspect(r, route, err);
+
+	return rc < 0 ? rc : route->latest != NULL;
+}
+
 int recoder_conform(struct recoder *r, const struct recoding *what, struct slice *out,
 		    struct err *err)
 {

@@ -49,6 +49,8 @@ bool recoder_knows_both_sides(const struct recoder *r);
 /* Makes the source's registry the writing one. Before the first record. */
 void recoder_keep_ids(struct recoder *r);
 
+/* Whether the writing registry has the target's subject: 1, 0, or an error. Needs no `original`. */
+MUST_USE int recoder_has_subject(struct recoder *r, const struct recoding *what, struct err *err);
 /* Gives the target the source's subject in the writing registry, unless options.may_edit, or it has
  * one that is not owned. Needs no `original`. */
 MUST_USE int recoder_transfer_subject(struct recoder *r, const struct recoding *what,

@@ -254,8 +254,11 @@ all_select()
 		<<<'{"id":1,"amount":0.15}'
 	run -1 k copy "$T" "$T-sum" --jq '.amount += 4.95'
 	out_has "5.1000000000000005, whose last digits are uncertain"
-	run -1 k copy "$T" "$T-difference" --jq '.amount = 5.02 - 4.95'
-	out_has "whose last digits are uncertain"
+	for difference in '5.02 - 4.95' '1.005 - 1'; do
+		run -1 k copy "$T" "$T-$RANDOM$RANDOM" --jq ".amount = $difference"
+		out_has "whose last digits are uncertain"
+	done
+	k copy "$T" "$T-long" --jq '.amount = 123456712345678 / 1e8'
 	k copy "$T" "$T-to" --jq '.amount |= ((. + 4.95) * 100 | round / 100)'
 	[ "$(k consumer "$T-to" --exit)" = '{"id":1,"amount":5.100000000000000000}' ]
 }
@@ -270,6 +273,9 @@ all_select()
 	out_has "the newest values of $T-text are plain"
 	run -1 k copy "$T" "$T-text" --offset beginning --jq '.id += 1'
 	out_has "add --to-format string"
+	k copy "$T" "$T-bare" --no-registry
+	run -1 k copy "$T-text" "$T-bare" --offset beginning --jq .
+	out_has "if a registry has the subject $T-bare-value"
 	k copy "$T-text" "$T" --offset beginning --jq .
 	[ "$(consumer_ --value-format avro | tail -1)" = "$SMALL" ]
 	k copy "$T" "$T-text" --offset beginning --to-format string
