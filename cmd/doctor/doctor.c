@@ -294,7 +294,8 @@ static int doctor_check(struct doctor *d, struct err *err)
 	doctor_activity(d);
 	d->facts.now_ms = clock_wall_ms();
 	finding_causes(d);
-	if (!d->args->group && !d->state.has_outage && !d->has_leaderless)
+	if (!d->args->group && (!d->args->topic || d->facts.topic) && !d->state.has_outage &&
+	    !d->has_leaderless)
 		doctor_lagging_groups(d);
 	doctor_unexplained(d);
 	return 0;
