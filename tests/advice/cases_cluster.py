@@ -243,6 +243,16 @@ def static_voter(s):
 
 
 @case()
+def throttle_of_a_killed_retirement(s):
+    s.own_cluster(2)
+    s.kavka("configs", "alter", "--broker=1", "--add-config=leader.replication.throttled.rate=1")
+    words = ["cluster", "retire", 2, "--dry-run"]
+    s.paste(until(s, "already throttled", *words),
+            "cmd/cluster/retire.c: reassign --clear-throttles")
+    wait_for("the throttle's removal", lambda: "throttled" not in s.kavka(*words))
+
+
+@case()
 def groups_of_a_topic(s):
     create(s, s.topic)
     for number in range(6):

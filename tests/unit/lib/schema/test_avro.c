@@ -432,7 +432,9 @@ static void an_edit_rounds_only_the_error_of_a_double(void **state)
 	(void)state;
 	assert_string_equal(write_hex_as(edit, type, "468.28999999999996"), "00b6ed");
 	assert_string_equal(write_hex_as(edit, type, "-0.30000000000000004"), "e2");
-	assert_string_equal(write_hex_as(edit, type, "123456789012345.67"), "2bdc545d6b4b87");
+	assert_string_equal(write_hex_as(edit, type, "12345678901234.56"), "0462d53c8abac0");
+	/* Adjacent doubles are more than a cent apart here. */
+	assert_non_null(strstr(write_hex_as(edit, type, "123456789012345.67"), "are uncertain"));
 	for (size_t i = 0; i < ARRAY_LEN(refused); i++)
 		assert_non_null(strstr(write_hex_as(edit, type, refused[i]), "would be rounded"));
 	assert_non_null(strstr(write_hex(type, "468.28999999999996"), "would be rounded"));
