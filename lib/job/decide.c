@@ -79,8 +79,8 @@ bool job_keeps_old_edit(const struct job_line *line, const struct job *stored,
 	const bool has_written = job_standing(line, stored, facts) >= STANDING_TRANSLATED ||
 				 str_eq(stored->target, line->target);
 
-	return has_written &&
-	       (stored->has_old_edit || (has_other_edit(line, stored) && !facts->is_new)) &&
+	/* Also in a new job, which a restart may have begun over an earlier run's records. */
+	return has_written && (stored->has_old_edit || has_other_edit(line, stored)) &&
 	       facts->target_has_records && !facts->is_target_compacted;
 }
 

@@ -61,7 +61,7 @@ static const struct row rows[] = {
 	{COPY "edit=e", COPY "edit=f", "had has restart", JOB_KEEPS_OLD_EDIT},
 	{COPY "edit=e", COPY "edit=f", "had has compacted restart", JOB_START},
 	{COPY "edit=e", COPY "edit=f", "had restart", JOB_START},
-	{COPY "edit=e", COPY "edit=f", "had has new restart", JOB_START},
+	{COPY "edit=e", COPY "edit=f", "had has new restart", JOB_KEEPS_OLD_EDIT},
 	{COPY "edit=e", COPY "edit=e old-edit=yes", "had has", JOB_RESUME},
 	{COPY "edit=e", COPY "edit=e old-edit=yes", "had has restart", JOB_KEEPS_OLD_EDIT},
 	{COPY "edit=e", COPY "edit=e old-edit=yes", "had restart", JOB_START},
