@@ -31,8 +31,8 @@ class Row:
     versus: str | None = None
 
 
-def steady_rows(label: str, detail: str) -> list[Row]:
-    return [Row(f"{label}, {rate:,} records/s", "steady_librdkafka", f"{rate} records/s", detail)
+def steady_rows(label: str, detail: str, section: str = "steady_librdkafka") -> list[Row]:
+    return [Row(f"{label}, {rate:,} records/s", section, f"{rate} records/s", detail)
             for rate in (1000, 10000)]
 
 
@@ -94,6 +94,7 @@ TABLES = {
         bulk_row("librdkafka", 6), bulk_row("Java", 6),
         Row("latency of an acknowledgement", "latency", "1000 records/s, ack p50"),
         REPLICATED,
+        Row("the same without racks", "replicated_no_racks", REPLICATED.title),
         Row("`kill -9` of the leader to the next acknowledgement", "failover",
             "librdkafka, loss of a broker"),
     ],
@@ -109,6 +110,7 @@ TABLES = {
     "stock_clients": with_cpu([*LIBRDKAFKA, *JAVA]),
     "durable": [
         bulk_row("librdkafka", 100), bulk_row("Java", 100),
+        Row("the same, for longer than the page cache absorbs", "durable_sustained", "Java"),
         Row("sequential transactions", "durable_transactions", "transactions"),
         Row("one record at a time, 1 client", "durable_single", "1 client"),
         Row("the same, 16 clients", "durable_single", "16 clients"),
@@ -116,6 +118,10 @@ TABLES = {
     "durable_latency": [
         Row("one client's acknowledgement, median", "durable_latency", "one client",
             versus="the baseline with `fdatasync`"),
+    ],
+    "no_racks": [
+        *steady_rows("steady load, median", "ack p50", "steady_librdkafka_no_racks"),
+        *steady_rows("p99", "ack p99", "steady_librdkafka_no_racks"),
     ],
     "reads": [
         *with_cpu([Row("consume in a share group", "share", "records consumed in a share group"),
@@ -162,6 +168,7 @@ TABLES = {
             "a pipe into jq": "a pipe into jq",
             "--latest": "`--latest`",
             "--sort time": "`--sort time`",
+            "topics count --by --sum": "`topics count --by .city --sum .amount`",
             "Avro, readable": "reading Avro",
             "--exec --batch": "`--exec cat --batch 10000`",
             "copy, plain": "`copy`",
