@@ -144,11 +144,12 @@ static int install_find_user(struct install *in, struct err *err)
 /* A running node may have locked the directory, so this only reads its meta.properties. */
 static int install_check_dir(const struct install *in, const char *dir, struct err *err)
 {
-	[[gnu::cleanup(props_fini)]] struct props meta;
-
 	if (*dir != '/')
 		return err_set(err, E_INVALID, "the service needs an absolute path instead of %s",
 			       dir);
+
+	[[gnu::cleanup(props_fini)]] struct props meta;
+
 	props_init(&meta);
 	if (props_read(&meta, arena_printf(&in->run->arena, "%s/meta.properties", dir), nullptr) <
 	    0)
