@@ -169,6 +169,7 @@ steps()
 	run -5 kav_b cluster retire 44
 	out_has "the cluster has no node 44"
 	run -5 kav_b cluster retire 44 --dry-run
+	run -2 kav_b cluster retire 4 --dry # only Apache's options can be abbreviated
 
 	kav_b topics create wide -r 4 -p 1 --wait
 	run -1 kav_b cluster retire 4
