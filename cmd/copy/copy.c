@@ -239,11 +239,9 @@ static int copy_places(const struct copy_args *args, struct copy_options *o, str
 			       "--exact-times needs --offset: it reads beyond the end time, so no "
 			       "run can continue where the previous one stopped");
 
-	enum time_rule rule = args->no_commit ? TIMES_TESTED : TIMES_AS_POSITIONS;
+	const bool is_exact = args->no_commit || args->exact_times;
 
-	if (args->exact_times)
-		rule = TIMES_EXACT;
-	o->times = time_window_of(o->offset, o->until, rule);
+	o->times = time_window_of(o->offset, o->until, is_exact ? TIMES_EXACT : TIMES_AS_POSITIONS);
 	return 0;
 }
 

@@ -270,6 +270,14 @@ terminate()
 	has "$T-to" "1 2 3"
 }
 
+@test "copy --no-commit: a time range includes a record that arrived very late" {
+	echo first | put "$T" --partition 0 --timestamp -2h
+	seq 3000 | put "$T" --partition 0
+	echo late | put "$T" --partition 0 --timestamp -2h
+	k copy "$T" "$T-to" --no-commit --until @-1h
+	has "$T-to" "first late"
+}
+
 is_empty_group()
 {
 	k groups --describe --group "$1" --state | grep -qw Empty
