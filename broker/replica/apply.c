@@ -58,7 +58,7 @@ static void apply_set_aside(const struct partition *p, struct log *log)
 	bool was_allowed = blocking_allow(true); /* only after a long absence */
 
 	if (log) {
-		/* It may be the only copy, and a replay would not find it under its new name. */
+		/* It may be the only copy. */
 		(void)!log_flush(log, NULL);
 		log_abandon(log);
 	}
