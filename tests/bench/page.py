@@ -168,7 +168,6 @@ TABLES = {
             "a pipe into jq": "a pipe into jq",
             "--latest": "`--latest`",
             "--sort time": "`--sort time`",
-            "topics count --by --sum": "`topics count --by .city --sum .amount`",
             "Avro, readable": "reading Avro",
             "--exec --batch": "`--exec cat --batch 10000`",
             "copy, plain": "`copy`",
