@@ -340,6 +340,12 @@ static void scan_end_moves(const struct scan *scan)
 		end_offset = copy_end(scan, copy, found_name(scan, found, name));
 		if (end_offset == END_UNKNOWN)
 			continue;
+		/* It proves no loss: a new log may vanish with the power before its first sync. */
+		if (end_offset == 0 && !copy->is_assigned) {
+			scan_remove(scan, copy->dir, copy->future, log_dir_discard);
+			found_drop(set, found);
+			continue;
+		}
 		found->missing_end_offset = copy->is_assigned ? 0 : end_offset + 1;
 		say_warn("%s: the log is in no readable directory; its partial copy in %s replaces "
 			 "it",

@@ -297,6 +297,23 @@ static void test_an_unfinished_copy_does_not_lead(void **state)
 	assert_false(partition_is_leader(part(w, 0)));
 }
 
+/* The power went before the first sync of a new log, and only the name of its copy was stored. */
+static void test_a_copy_without_records_proves_no_loss(void **state)
+{
+	struct world *w = *state;
+	unsigned dir;
+
+	world_topic(w, "orders", world_id(1));
+	world_partition(w, world_id(1), 0, 1, 3);
+	world_apply(w);
+	dir = part(w, 0)->dir;
+	world_stop(w, false);
+	move_aside(w, dir, "orders-0", "orders-0.0123456789abcdef0123456789abcdef-future");
+	world_start(w);
+	assert_true(partition_is_leader(part(w, 0)));
+	assert_false(world_has_dir(w, dir, "-future$"));
+}
+
 static int rename_full(struct env *env UNUSED, const char *from UNUSED, const char *to UNUSED)
 {
 	return -ENOSPC;
@@ -377,6 +394,7 @@ int main(void)
 		TEST(test_the_copy_with_more_records_is_kept),
 		TEST(test_an_unfinished_copy_is_better_than_nothing),
 		TEST(test_an_unfinished_copy_does_not_lead),
+		TEST(test_a_copy_without_records_proves_no_loss),
 		TEST(test_a_copy_on_a_full_disk_is_renamed_later),
 		cmocka_unit_test_setup_teardown(test_a_directory_may_be_asked_for_in_advance, setup,
 						world_teardown),
