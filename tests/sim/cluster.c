@@ -192,6 +192,16 @@ static void sim_watch_survivor(struct sim *s)
 	}
 }
 
+/* A rolled segment is unsynced so briefly that chance alone hardly ever hits it. */
+static void sim_watch_rolls(struct sim *s)
+{
+	struct sim_node *n = s->rolled;
+
+	s->rolled = NULL;
+	if (n && s->power == POWER_ANY && world_below(&s->world, 10) == 0)
+		sim_node_crash(n, false, "a segment has rolled");
+}
+
 static void sim_act(struct sim *s)
 {
 	struct world *w = &s->world;
@@ -410,7 +420,7 @@ static void run_seed(uint64_t seed, int64_t seconds, uint64_t *trace)
 		int64_t next_us = sim_now_us(&s) + 20000 + (int64_t)world_below(&s.world, 100000);
 
 		while (world_step(&s.world, next_us))
-			;
+			sim_watch_rolls(&s);
 		sim_act(&s);
 	}
 	end_us = sim_now_us(&s);

@@ -179,6 +179,7 @@ struct sim {
 	bool shares_records;     /* the program is sim_share */
 	bool is_hurt;            /* POWER_ONE: one has died, and not all are well again */
 	int16_t replication_factor;
+	struct sim_node *rolled; /* it began a segment in the last step; or NULL */
 	/* POWER_SHRUNK: the other racks stay down until this broker's has lost power; or NULL */
 	struct sim_node *survivor;
 	int64_t survivor_chosen_us, survivor_alone_us; /* the latter -1: it is not alone */

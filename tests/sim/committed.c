@@ -28,6 +28,7 @@ struct part {
 	struct agreed agreed;
 	struct reading reading;
 	int64_t durable[SIM_NODES_MAX]; /* the end of what is on the disk */
+	int64_t active_base_offset[SIM_NODES_MAX];
 };
 
 struct committed {
@@ -126,6 +127,9 @@ void committed_look(struct life *l, const struct partition *p)
 	if (p->is_compacted || str_is(p->topic, KEYS_TOPIC))
 		return; /* each replica is cleaned in its own time */
 	part->durable[l->node->index] = log_recovery_point(p->log);
+	if (log_active_base_offset(p->log) > part->active_base_offset[l->node->index])
+		s->rolled = l->node;
+	part->active_base_offset[l->node->index] = log_active_base_offset(p->log);
 	if (p->role == PARTITION_LEADER)
 		part->newest_epoch = MAX(part->newest_epoch, p->leader_epoch);
 	*at = MIN(MAX(*at, log_local_start_offset(p->log)), log_end_offset(p->log));

@@ -104,7 +104,7 @@ void sim_node_configure(struct sim_node *n)
 	struct sim *s = n->sim;
 	struct config_load_options load = {0};
 	char text[8 + ARRAY_LEN(factors) + ARRAY_LEN(minimums)][512];
-	const char *overrides[ARRAY_LEN(common) + ARRAY_LEN(tiered) + ARRAY_LEN(text) + 2];
+	const char *overrides[ARRAY_LEN(common) + ARRAY_LEN(tiered) + ARRAY_LEN(text) + 3];
 	char rack[32];
 	struct err err = {0};
 	size_t len = 0;
@@ -152,6 +152,9 @@ void sim_node_configure(struct sim_node *n)
 	snprintf(rack, sizeof(rack), "broker.rack=r%u", sim_node_rack(n));
 	if (sim_node_rack(n) > 0)
 		overrides[load.override_count++] = rack;
+	/* Its ISRs are mostly a single replica, which would leave nothing unsynced to lose. */
+	if (s->power == POWER_ANY)
+		overrides[load.override_count++] = "kavka.flush.unreplicated.enable=false";
 	if (s->has_auto_join && n->is_controller)
 		overrides[load.override_count++] = "controller.quorum.auto.join.enable=true";
 	load.overrides = overrides;
