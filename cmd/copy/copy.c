@@ -236,8 +236,8 @@ static int copy_places(const struct copy_args *args, struct copy_options *o, str
 	if (args->exact_times && o->until.kind == PLACE_TIME && o->offset.kind == PLACE_NONE &&
 	    !args->no_commit)
 		return err_set(err, E_USAGE,
-			       "--exact-times needs --offset: it reads beyond the end time, so no "
-			       "run can continue where the previous one stopped");
+			       "--exact-times needs --since or --offset: it reads beyond the end "
+			       "time, so no run can continue where the previous one stopped");
 
 	const bool is_exact = args->no_commit || args->exact_times;
 

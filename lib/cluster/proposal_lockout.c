@@ -95,7 +95,7 @@ static void lockout_apply(struct lockout *l, const struct proposal *p,
 
 /* ---- The verdicts ---------------------------------------------------------------------------- */
 
-/* An unknown host is empty, and taken for the one that fares best. */
+/* An empty `host` is unknown: every ALLOW matches it, but a DENY only if it is for all hosts. */
 static bool acl_has_host(const struct acl *acl, struct str host, struct arena *arena)
 {
 	struct acl_range range;
