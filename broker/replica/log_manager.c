@@ -338,7 +338,7 @@ static void scan_end_moves(const struct scan *scan)
 			continue;
 		}
 		end_offset = copy_end(scan, copy, found_name(scan, found, name));
-		if (end_offset == END_UNKNOWN)
+		if (end_offset == END_UNKNOWN || scan->shortage->code)
 			continue;
 		/* It proves no loss: a new log may vanish with the power before its first sync. */
 		if (end_offset == 0 && !copy->is_assigned) {

@@ -1,9 +1,9 @@
 /* Moving a replica to another log directory of this node: a future log there is filled from the
  * current one, a piece per tick, and takes its place when it has everything.
  *
- * The order at the end is: close the gap, have the controller write down the new directory, close
- * the gap again, flush the future log as far as the old one is, give its directory the plain name,
- * and discard the old one once that is durable. So the metadata
+ * The order at the end is: close the gap, flush the future log, have the controller write down the
+ * new directory, close the gap again, flush the future log as far as the old one is, give its
+ * directory the plain name, and discard the old one once that is durable. So the metadata
  * never names a directory from which the replica could be missing when its disk fails. A crash
  * before the new name leaves a -future directory: a start discards it, and tells the controller of
  * the old one; where that is gone with its disk, what the controller was told of is the replica. A
@@ -142,13 +142,22 @@ static bool move_is_granted(const struct partition *p)
 static bool move_ask(struct partition *p)
 {
 	struct replica_set *set = p->set;
+	int64_t end_offset = log_end_offset(p->future);
 
 	if (move_is_granted(p))
 		return true;
-	if (!p->is_move_asked) {
-		p->is_move_asked = true;
-		set->options.dir_chosen(set->options.ctx, p);
+	if (p->is_move_asked)
+		return false;
+	/* A start takes the copy that the metadata names for complete. */
+	if (p->future_flush_offset < 0)
+		p->future_flush_offset = end_offset;
+	if (log_recovery_point(p->future) < MIN(p->future_flush_offset, end_offset)) {
+		log_flush_later(p->future, end_offset);
+		return false;
 	}
+	p->future_flush_offset = -1;
+	p->is_move_asked = true;
+	set->options.dir_chosen(set->options.ctx, p);
 	return false;
 }
 

@@ -282,7 +282,7 @@ struct partition {
 	int64_t in_sync_ms; /* when it last had all committed records, by the wall clock; or 0 */
 	struct log *future;       /* while it moves to another directory; else NULL */
 	unsigned future_dir;
-	int64_t future_flush_offset; /* the log end when the swap was first due; -1: not yet */
+	int64_t future_flush_offset; /* what the next step of the move needs flushed; -1: unset */
 	struct log *moved_log; /* after a move, until the new log is durable; else NULL */
 	struct log_reader *future_reader;
 	bool is_move_asked;         /* the controller is to know of future_dir, and does perhaps */

@@ -314,6 +314,25 @@ static void test_a_copy_without_records_proves_no_loss(void **state)
 	assert_false(world_has_dir(w, dir, "-future$"));
 }
 
+static void test_a_copy_without_records_hides_no_loss(void **state)
+{
+	struct world *w = *state;
+	unsigned dir;
+
+	filled(w);
+	dir = part(w, 0)->dir;
+	world_stop(w, true);
+	world_partition(w, world_id(1), 0, 1, 3);
+	move_aside(w, dir, "orders-0", "lost");
+	assert_int_equal(mkdir(arena_printf(&w->arena, "%s/orders-0.%032d-future",
+					    w->paths[1 - dir], 0),
+			       0700),
+			 0);
+	world_start(w);
+	assert_false(partition_is_leader(part(w, 0)));
+	assert_false(world_has_dir(w, 1 - dir, "-future$"));
+}
+
 static int rename_full(struct env *env UNUSED, const char *from UNUSED, const char *to UNUSED)
 {
 	return -ENOSPC;
@@ -395,6 +414,7 @@ int main(void)
 		TEST(test_an_unfinished_copy_is_better_than_nothing),
 		TEST(test_an_unfinished_copy_does_not_lead),
 		TEST(test_a_copy_without_records_proves_no_loss),
+		TEST(test_a_copy_without_records_hides_no_loss),
 		TEST(test_a_copy_on_a_full_disk_is_renamed_later),
 		cmocka_unit_test_setup_teardown(test_a_directory_may_be_asked_for_in_advance, setup,
 						world_teardown),

@@ -46,6 +46,8 @@ static struct partition *moving(struct world *w)
 	assert_true(p->is_move_asked);
 	assert_int_equal(w->dir_chosen_count, 1);
 	assert_true(uuid_eq(partition_wanted_dir(p), replica_set_dir_id(w->set, 1 - p->dir)));
+	/* After a power cut and the loss of the old disk, this copy would lead. */
+	assert_true(log_recovery_point(p->future) >= 60);
 	return p;
 }
 
