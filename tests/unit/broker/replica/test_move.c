@@ -46,8 +46,6 @@ static struct partition *moving(struct world *w)
 	assert_true(p->is_move_asked);
 	assert_int_equal(w->dir_chosen_count, 1);
 	assert_true(uuid_eq(partition_wanted_dir(p), replica_set_dir_id(w->set, 1 - p->dir)));
-	/* After a power cut and the loss of the old disk, this copy would lead. */
-	assert_true(log_recovery_point(p->future) >= 60);
 	return p;
 }
 
@@ -157,6 +155,32 @@ static void test_a_move_ends_under_flushed_writes(void **state)
 	blocking_allow(true);
 	replica_set_tick(w->set);
 	assert_false(world_has_dir(w, from, "orders-0$"));
+}
+
+/* After a power cut and the loss of the old disk, it would lead without its records. */
+static void test_the_copy_is_flushed_before_it_is_assigned(void **state)
+{
+	struct world *w = *state;
+	struct partition *p;
+
+	world_metadata_version(w, METADATA_3_7_IV2);
+	p = orders(w);
+	world_assign(w, world_id(1), 0, p->dir);
+	world_apply(w);
+	world_append(w, p, 5, 1);
+	assert_int_equal(partition_move(p, 1 - p->dir), KERR_NONE);
+	world_ops.work = hold_work;
+	blocking_allow(false);
+	for (int i = 0; i < 20 && !p->is_move_asked; i++) {
+		run_held_works();
+		replica_set_tick(w->set);
+	}
+	assert_true(p->is_move_asked);
+	assert_int_equal(log_recovery_point(p->future), 5);
+	while (held_count > 0)
+		run_held_works();
+	world_ops.work = env_posix_ops.work;
+	blocking_allow(true);
 }
 
 /* The kernel has long written the old log's records, whatever its recovery point says. */
@@ -504,6 +528,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_moves_to_another_dir),
 		TEST(test_a_move_ends_under_flushed_writes),
+		TEST(test_the_copy_is_flushed_before_it_is_assigned),
 		TEST(test_the_copy_is_flushed_before_the_swap),
 		TEST(test_a_move_that_ends_is_taken_back),
 		TEST(test_a_move_ends_with_either_disk),
