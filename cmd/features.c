@@ -133,7 +133,11 @@ static int features_refuse(const struct run *run, const struct err *err)
 {
 	if (!run->is_apache)
 		return help_usage(run, err);
-	print_error("Command line error: %s. Type --help for help.", err_message(err));
+
+	const char *text = err_message(err);
+
+	print_error("Command line error: %s%s Type --help for help.", text,
+		    text[strlen(text) - 1] == '?' ? "" : ".");
 	return EXIT_FAILED;
 }
 

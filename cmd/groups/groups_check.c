@@ -234,6 +234,8 @@ static int check_own(const struct groups *g, struct err *err)
 		return err_set(err, E_USAGE,
 			       "%s%s requires --to POSITION, --shift-by or --from-file",
 			       VERB_TYPED(run));
+	if (reset_parse_target(g, &(struct place){}, err) < 0)
+		return E_USAGE;
 	if (!args->dry_run && !args->execute)
 		print_error("kavka groups: dry run; add --execute to apply it\n");
 	return 0;

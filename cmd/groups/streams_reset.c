@@ -692,6 +692,9 @@ static int streams_reset_run(struct run *run, void *data)
 	    topics_split(run, NULL, &args->intermediate_topics, &err) < 0 ||
 	    topics_split(run, "internal-topics", &args->internal_topics, &err) < 0)
 		return help_usage(run, &err);
+	/* Apache's tool parses the position only if it has input topics. */
+	if (!g.policy.has_java_times && reset_parse_target(&g, &(struct place){}, &err) < 0)
+		return help_usage(run, &err);
 	undo_init(&g.undo, run, &args->cluster, &args->output);
 	if (g.format == OUTPUT_JSON)
 		output_set_quiet(true);

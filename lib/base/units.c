@@ -136,8 +136,8 @@ static bool take_duration(const char *text, int64_t *ms)
 	if (!take_amount(text, time_units, ms))
 		return false;
 	if (text[strlen(text) - 1] == 'M')
-		warning(WARN_CONSEQUENCE, "%s is taken as minutes, not months; write min or d",
-			text);
+		warning(WARN_CONSEQUENCE | WARN_DISTINCT,
+			"%s is taken as minutes, not months; write min or d", text);
 	return true;
 }
 

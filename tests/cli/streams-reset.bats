@@ -262,6 +262,18 @@ own()
 	topics --describe --topic "$T-store-changelog"
 }
 
+@test "streams-reset, groups reset: an invalid position is refused before anything else" {
+	improvement
+	stopped_application
+	own "$T" --to-datetime soon
+	expect 2
+	err_has "--to-datetime: invalid time 'soon'"
+	run topics --list
+	out_has "$T-store-changelog"
+	run --separate-stderr kav groups reset "$T-none" --to soon -b "$BROKER"
+	expect 2
+}
+
 @test "streams-reset: only the application's lines of a file count" {
 	improvement
 	stopped_application
