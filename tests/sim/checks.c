@@ -1,4 +1,5 @@
 /* What must hold: after every step, and in the end. */
+#include "sim/control_view.h"
 #include "sim/transfers.h"
 
 #include "group/group_int.h"
@@ -436,6 +437,23 @@ void checks_image(struct sim *s, const struct image *before, const struct image 
 		image_feature_level(image, STR_LIT("eligible.leader.replicas.version")) > 0;
 	image_diff_topics(before ? before : none, image, topic_image, s);
 	image_unref(none);
+}
+
+void checks_registration(struct life *l, const struct image *image)
+{
+	int32_t id = (int32_t)l->node->index + 1;
+	const struct image_broker *broker = image_broker(image, id);
+
+	if (!l->is_unclean || !l->control || !broker ||
+	    !uuid_eq(broker->incarnation_id, control_view_incarnation_id(l->control)))
+		return;
+	l->is_unclean = false;
+	for (const struct image_topic *t = image_topic_next(image, STR_NULL); t;
+	     t = image_topic_next(image, t->name))
+		for (int32_t i = 0; i < t->partition_count; i++)
+			if (node_list_has(t->partitions[i].elr, id))
+				sim_fail(l->node->sim, "%.*s-%d: %d is eligible after a crash",
+					 STR(t->name), i, id);
 }
 
 int32_t checks_epoch(const struct sim *s, const char *topic, int32_t partition)

@@ -120,6 +120,7 @@ struct life {
 	const struct image *latest;
 	bool is_caught_up, is_unfenced, is_open, is_running;
 	_Atomic bool disk_is_outdated;
+	bool is_unclean; /* it follows a crash, and has not seen its own registration yet */
 	bool is_lagging; /* new images are withheld from its shards */
 	bool is_stopping;
 	bool ends_badly; /* when it has stopped: a directory cannot be written, the power goes */
@@ -284,6 +285,8 @@ void committed_lose(struct sim *s);
 const struct image *checks_newest_image(const struct sim *s);
 void checks_init(struct sim *s);
 void checks_step(struct life *l);
+/* A broker that registers after a crash may have lost records, so it is no longer eligible. */
+void checks_registration(struct life *l, const struct image *image);
 /* A node has newer metadata; `before` NULL: the first ones. */
 void checks_image(struct sim *s, const struct image *before, const struct image *image);
 /* Whether all nodes are up and all replicas in sync, as far as the newest metadata say. */

@@ -7,6 +7,11 @@ struct raft *control_view_raft(const struct control *c)
 	return c->raft;
 }
 
+struct uuid control_view_incarnation_id(const struct control *c)
+{
+	return c->life.incarnation_id;
+}
+
 bool control_view_is_forwarding(const struct control *c)
 {
 	return !list_empty(&c->forward.waiting) || !list_empty(&c->forward.sent);

@@ -277,6 +277,7 @@ static void life_on_image(void *ctx, const struct image *image)
 	struct life *l = ctx;
 
 	checks_image(l->node->sim, l->latest, image);
+	checks_registration(l, image);
 	image_unref(l->latest);
 	l->latest = image;
 	if (l->is_caught_up && !l->is_lagging)
@@ -601,6 +602,7 @@ static int life_open(struct life *l, struct err *err)
 	/* the controller would leave it among those who have all that is committed */
 	if (log_dirs_broker_epoch(l->dirs, n->sim->dirs) >= 0 && !n->was_clean)
 		sim_fail(n->sim, "node %u says that it was shut down cleanly", n->index + 1);
+	l->is_unclean = !n->was_clean;
 	n->was_clean = false;
 	for (unsigned i = 0; i < n->sim->shards; i++)
 		shard_open(&l->shards[i], l);
