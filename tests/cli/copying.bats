@@ -201,7 +201,6 @@ falls_asleep()
 {
 	seq $((count + 1)) $((count + 20)) | sed "s/^/$(printf '%04000d' 0):/" | put "$T"
 	count=$((count + 20))
-	is_open Ongoing || return 1
 	kill -STOP "$pid"
 	is_open Ongoing || { kill -CONT "$pid"; return 1; }
 }
