@@ -22,7 +22,7 @@
 
 #define MOVE_STEP_BYTES (1024 * 1024)
 #define MOVE_AHEAD_BYTES (4 * 1024 * 1024)
-/* How often to look for what was appended while the controller is asked. */
+/* How often to look for what was appended while the controller is asked or the copy is flushed. */
 #define MOVE_ASKED_MS 10
 /* How often to check whether the log has been repaired. */
 #define MOVE_REPAIR_MS 1000
@@ -142,20 +142,10 @@ static bool move_is_granted(const struct partition *p)
 static bool move_ask(struct partition *p)
 {
 	struct replica_set *set = p->set;
-	int64_t end_offset = log_end_offset(p->future);
 
 	if (move_is_granted(p))
 		return true;
-	if (p->is_move_asked)
-		return false;
-	/* A start takes the copy that the metadata names for complete. */
-	if (p->future_flush_offset < 0)
-		p->future_flush_offset = end_offset;
-	if (log_recovery_point(p->future) < MIN(p->future_flush_offset, end_offset)) {
-		log_flush_later(p->future, end_offset);
-		return false;
-	}
-	p->future_flush_offset = -1;
+	p->future_flush_offset = -1; /* records arrive while the controller answers */
 	p->is_move_asked = true;
 	set->options.dir_chosen(set->options.ctx, p);
 	return false;
@@ -186,7 +176,8 @@ enum kafka_error partition_move(struct partition *p, unsigned dir)
 	return error;
 }
 
-/* Both logs are equal: the future one becomes the log. */
+/* Both logs are equal: the future one becomes the log. It is flushed before the controller is asked
+ * too, since a start takes the copy that the metadata names for complete. */
 static int move_swap(struct partition *p, struct err *err)
 {
 	struct replica_set *set = p->set;
@@ -210,6 +201,8 @@ static int move_swap(struct partition *p, struct err *err)
 	if (p->future_flush_offset < 0)
 		p->future_flush_offset = log_end_offset(old);
 	if (rc == 0 && !log_replacement_is_ready(old, p->future, p->future_flush_offset))
+		return 0;
+	if (rc == 0 && !move_ask(p))
 		return 0;
 	snprintf(name, sizeof(name), "%.*s-%d", STR(p->topic), p->index);
 	if (rc == 0)
@@ -275,7 +268,9 @@ static int64_t move_wait_ms(const struct partition *p)
 	int64_t paid_ms =
 		throttle_wait_us(&set->throttles->move, env_mono_us(set->options.env)) / 1000 + 1;
 
-	return p->is_move_asked ? MAX(paid_ms, MOVE_ASKED_MS) : paid_ms;
+	if (p->is_move_asked || p->future_flush_offset >= 0)
+		return MAX(paid_ms, MOVE_ASKED_MS);
+	return paid_ms;
 }
 
 static int64_t move_step(struct partition *p)
@@ -307,7 +302,8 @@ static int64_t move_step(struct partition *p)
 	if (bytes > 0)
 		move_pay(set, bytes);
 	/* Nothing is appended between the last piece and the swap. */
-	if (rc == 0 && log_end_offset(p->future) == log_end_offset(p->log) && move_ask(p))
+	if (rc == 0 && log_end_offset(p->future) == log_end_offset(p->log) &&
+	    (!p->is_move_asked || move_is_granted(p)))
 		rc = move_swap(p, &err);
 	if (rc < 0 && rc != LOG_SYNCING) {
 		(void)partition_log_error(p, rc, &err);
