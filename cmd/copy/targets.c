@@ -138,8 +138,8 @@ static void target_created(void *ctx, const struct target_topic *topic, const ch
 		t->target->is_inspected = true;
 	}
 	copying_note(c, "%s topic %.*s with %d partition%s",
-		     c->options.is_dry ? "would create" : "created", STR(topic->name),
-		     t->part_count, t->part_count == 1 ? "" : "s");
+		     c->options.is_dry ? "would create" : "made", STR(topic->name), t->part_count,
+		     t->part_count == 1 ? "" : "s");
 	if (*omitted)
 		copying_note(c, "%.*s is created without %s", STR(topic->name), omitted);
 }

@@ -59,7 +59,7 @@ values()
 		"$KAVKA_BIN" producer -b "$BROKER" -t "$T" --input json
 	run --separate-stderr copy "$T" "$T-to"
 	expect 0
-	err_has "created topic $T-to with 3 partitions"
+	err_has "made topic $T-to with 3 partitions"
 	err_has "Copied 501 records"
 	same='del(.topic, .offset, .timestampType)'
 	diff <(committed "$T" | jq -c "$same" | sort) <(committed "$T-to" | jq -c "$same" | sort)
