@@ -324,10 +324,10 @@ static void test_a_copy_without_records_hides_no_loss(void **state)
 	world_stop(w, true);
 	world_partition(w, world_id(1), 0, 1, 3);
 	move_aside(w, dir, "orders-0", "lost");
-	assert_int_equal(mkdir(arena_printf(&w->arena, "%s/orders-0.%032d-future",
-					    w->paths[1 - dir], 0),
-			       0700),
-			 0);
+	assert_int_equal(
+		mkdir(arena_printf(&w->arena, "%s/orders-0.%032d-future", w->paths[1 - dir], 0),
+		      0700),
+		0);
 	world_start(w);
 	assert_false(partition_is_leader(part(w, 0)));
 	assert_false(world_has_dir(w, 1 - dir, "-future$"));
