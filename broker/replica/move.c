@@ -145,7 +145,9 @@ static bool move_ask(struct partition *p)
 
 	if (move_is_granted(p))
 		return true;
-	p->future_flush_offset = -1; /* records arrive while the controller answers */
+	/* The answer may take long. Records arrive meanwhile, and must be acknowledged. */
+	log_pause_flushes(p->log, false);
+	p->future_flush_offset = -1;
 	p->is_move_asked = true;
 	set->options.dir_chosen(set->options.ctx, p);
 	return false;
